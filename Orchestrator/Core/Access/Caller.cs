@@ -65,7 +65,7 @@ public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPr
     }
 
     /// <summary>Permission to create and update services suffices to grant <c>built-image</c>. The role <c>deployer</c>
-    /// gained that permission in version 0.4, and custom roles from 0.3 must still be able to grant the role.</summary>
+    /// has that permission, and older custom roles, which lack it, must still be able to grant the role.</summary>
     /// <remarks>This is safe: such a caller can already run any image from a registry.</remarks>
     private bool MayGrant(Permission permission, string ns) => Has(permission, ns)
         || (permission.Kind == "built-image" && Has(new(Verb.Create, "service"), ns)

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Names;
 /// for authorization.</summary>
 public static class UserAgents
 {
-    /// <summary>Sent with POST requests since version 0.4.</summary>
+    /// <summary>Sent with POST requests.</summary>
     public const string Swarmnet = "swarmnet";
 
     public static bool IsDocker(string? header) =>

@@ -70,6 +70,6 @@ public enum ProposalFailure
     ShuttingDown,
     NoLeader,
 
-    /// <summary>A manager that runs an older version could not read the command.</summary>
+    /// <summary>A manager does not support the command's format.</summary>
     TooNew,
 }

@@ -35,7 +35,7 @@ public sealed record Cluster : StoreObject
     /// <summary>A secret, <c>SWMKEY-1-…</c>; empty unless <see cref="ClusterSpec.AutoLock"/> is set.</summary>
     [Key(11)] public string UnlockKey { get; init; } = "";
 
-    /// <summary>Services created up to this time may come from version 0.1 or 0.2, which ignored the Compose keys
+    /// <summary>Services created up to this time may have been stored without their Compose keys
     /// <c>privileged</c>, <c>devices</c> and <c>pid</c>. Null if there is no such service.</summary>
     [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
 

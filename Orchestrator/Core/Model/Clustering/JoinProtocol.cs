@@ -88,10 +88,10 @@ public sealed record JoinRequest
 
     [Key(3)] public Availability Availability { get; init; }
 
-    /// <summary>A random secret, reused until success so that a retry gets the same node. Empty before 0.3.</summary>
+    /// <summary>A random secret, reused until success so that a retry gets the same node. May be empty.</summary>
     [Key(4)] public string IdempotencyKey { get; init; } = "";
 
-    /// <summary>Set by a worker that wants to keep its former node identity. Managers before 0.5 ignore it.</summary>
+    /// <summary>Set by a worker that wants to keep its former node identity.</summary>
     [Key(5)] public FormerIdentity? Former { get; init; }
 }
 

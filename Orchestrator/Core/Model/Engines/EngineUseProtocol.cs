@@ -14,10 +14,10 @@ public sealed record EngineUseRequest
     /// <summary>Volume names to resolve to the engine's volumes that hold their current data.</summary>
     [Key(2)] public ImmutableArray<string> MountedVolumes { get; init; } = [];
 
-    /// <summary>Allows deleting the volumes of services that a user scaled to 0. Version 0.4 ignores it.</summary>
+    /// <summary>Allows deleting the volumes of services that a user scaled to 0.</summary>
     [Key(3)] public bool IsForced { get; init; }
 
-    /// <summary>Requests <see cref="EngineUse.VolumeRecords"/>. Version 0.5 ignores it.</summary>
+    /// <summary>Requests <see cref="EngineUse.VolumeRecords"/>.</summary>
     [Key(4)] public bool ListsVolumeRecords { get; init; }
 
     public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;

@@ -12,8 +12,8 @@ public sealed record HttpService
     [Key(2)] public HttpPolicy Policy { get; init; } = new();
 
     /// <summary>
-    /// Used if there are no <see cref="Scopes"/>, and by agents and proxies of version 0.3, which ignore scopes. If a
-    /// scope has an option that must not be ignored, this is therefore <see cref="GatewayPolicy.Closed"/>.
+    /// Used if there are no <see cref="Scopes"/>. If a scope has an option that must not be ignored, this is
+    /// <see cref="GatewayPolicy.Closed"/>, because the proxy of an outdated node may ignore scopes.
     /// </summary>
     [Key(3)] public GatewayPolicy Gateway { get; init; } = new();
 
@@ -120,7 +120,7 @@ public sealed record HttpPolicy
 [MessagePackObject]
 public sealed record GatewayPolicy
 {
-    /// <summary>Denies all clients, in every version of the proxy.</summary>
+    /// <summary>Denies all clients.</summary>
     public static readonly GatewayPolicy Closed = new() { AllowedClients = ["0.0.0.0/32"], BasicAuth = "" };
 
     [Key(0)] public bool RedirectsToHttps { get; init; }

@@ -36,7 +36,7 @@ public sealed record NetworkUpdate : ManagerMessage
 
     [Key(12)] public ImmutableArray<TaskId> RemovedTasks { get; init; } = [];
 
-    /// <summary>Null if unchanged. Like certificates, sent only with <see cref="AgentCapabilities.Gateway"/>.</summary>
+    /// <summary>Null if unchanged.</summary>
     [Key(13)] public ProxySettings? Proxy { get; init; }
 
     [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
@@ -44,7 +44,7 @@ public sealed record NetworkUpdate : ManagerMessage
     /// <summary>The hosts of removed certificates.</summary>
     [Key(15)] public ImmutableArray<string> RemovedCertificates { get; init; } = [];
 
-    /// <summary>The Kubernetes Services on these networks. Agents before version 0.3 skip them.</summary>
+    /// <summary>The Kubernetes Services on these networks.</summary>
     [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
 
     [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = []; // IDs of Kubernetes Services
@@ -252,14 +252,14 @@ public sealed record RoutedTask
     /// <summary>A starting replacement task. Nodes treat it as ready while they cannot reach a manager.</summary>
     [Key(16)] public bool IsTakingOver { get; init; }
 
-    /// <summary>Nodes before version 0.5 ignore these overrides, and use the route's port and protocol.</summary>
+    /// <summary>Overrides of the port and protocol of the service's routes.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
     /// <summary>An old task whose replacement has not been ready long enough. HTTP proxies try it last.</summary>
     [Key(18)] public bool IsFallback { get; init; }
 
     /// <summary>Serving, but for less than <c>minReadySeconds</c>, so <see cref="IsReady"/> is still false. HTTP
-    /// proxies from version 0.5 on already send requests to the task.</summary>
+    /// proxies already send requests to the task.</summary>
     [Key(19)] public bool AwaitsMinReady { get; init; }
 
     public bool IsStandalone => string.IsNullOrEmpty(Service.Value);

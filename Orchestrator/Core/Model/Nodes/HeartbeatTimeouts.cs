@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Stored as cluster labels, so that managers of version 0.1 preserve them.</summary>
+/// <summary>Stored as cluster labels.</summary>
 /// <param name="Heartbeat">the heartbeat period</param>
 /// <param name="Suspect">after this long without a heartbeat, a node gets no new tasks</param>
 /// <param name="Down">after this long without a heartbeat, a node is down</param>

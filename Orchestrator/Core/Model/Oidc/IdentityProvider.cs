@@ -32,7 +32,7 @@ public sealed record IdentityProvider : StoreObject, IRoleHolder
 
     [Key(11)] public ImmutableArray<ClaimRule> Rules { get; init; } = [];
 
-    /// <summary>The scopes were set by version 0.3, which also requested <c>offline_access</c> if offered.</summary>
+    /// <summary>Also requests <c>offline_access</c> if it is offered. Set only for migrated scopes.</summary>
     [Key(12)] public bool AddsOfflineScope { get; init; }
 
     public override string Key => Name;

@@ -1,7 +1,6 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>All enabled plugins that run on every node. Agents keep it in memory only.</summary>
-/// <remarks>Sent only to agents with <see cref="AgentCapabilities.Plugins"/>.</remarks>
 [MessagePackObject]
 public sealed record PluginSet : ManagerMessage
 {

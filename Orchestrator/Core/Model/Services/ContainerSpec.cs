@@ -129,7 +129,7 @@ public sealed record Mount
 
     [Key(3)] public bool ReadOnly { get; init; }
 
-    /// <summary>Only version 0.1 stores it. It has no effect on Linux, and Docker never shows it.</summary>
+    /// <summary>Only older records have it. It has no effect on Linux, and Docker never shows it.</summary>
     [Key(4)] public string Consistency { get; init; } = "";
 
     [Key(5)] public BindOptions? Bind { get; init; }

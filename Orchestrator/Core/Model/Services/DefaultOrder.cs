@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Core.Model;
 
 /// <summary>The update and rollback order for specs that set none. It is start-first for a service with a domain whose
-/// old and new tasks may overlap, unless the service predates 0.4 (<see cref="ServiceSpec.HasAutomaticOrder"/>).
+/// old and new tasks may overlap, unless the spec lacks <see cref="ServiceSpec.HasAutomaticOrder"/>.
 /// Derived from the spec, and never stored.</summary>
 public static class DefaultOrder
 {

@@ -1,5 +1,6 @@
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Core.Model;
 
@@ -19,22 +20,15 @@ public static class ExclusiveServices
     /// exclusive services, and for StatefulSets even if they are not exclusive, and so not fenced.</summary>
     public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
 
-    /// <summary>Whether the service is exclusive by the user's choice, not by a client's default before 0.4.</summary>
-    public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsSetByOldClient(spec);
+    /// <summary>Whether the service is exclusive by the user's choice, not by a stored default.</summary>
+    public static bool IsRequested(ServiceSpec spec) =>
+        ServiceOptions.Exclusive.Of(spec) && !ImplicitExclusiveLabel.AppliesTo(spec);
 
     public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
-        IsSetByOldClient(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
+        ImplicitExclusiveLabel.AppliesTo(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
 
     public static bool IsStatefulSet(ServiceSpec spec) => spec.Labels.TryGetValue(WorkloadLabels.Origin, out var origin)
         && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
-
-    /// <summary>Clients before 0.4 add the exclusive label to every StatefulSet without a PersistentVolumeClaim, which
-    /// becomes a volume with no driver. They are recognized by the missing <see cref="ServiceOptions.Reschedule"/>
-    /// option, which later clients always set on such a StatefulSet.</summary>
-    private static bool IsSetByOldClient(ServiceSpec spec) =>
-        IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
-        && !spec.Template.AllMounts().Any(
-            mount => mount is { Type: MountType.Volume, Volume: null or { Driver: null } });
 
     internal static string? Conflict(ServiceSpec spec) =>
         OrderError("UpdateConfig", spec.Update) ?? OrderError("RollbackConfig", spec.Rollback);

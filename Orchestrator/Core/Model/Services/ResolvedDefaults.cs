@@ -36,6 +36,6 @@ public sealed record DefaultGroup
     /// <summary>The image without its tag, which differs between members during an update.</summary>
     [Key(0)] public string Name { get; init; } = "";
 
-    /// <summary>Version 0.5 has deployed the service, and its groups need no common mount target.</summary>
+    /// <summary>The members need no common mount target. Set for services first stored without defaults.</summary>
     [Key(1)] public bool IgnoresTargets { get; init; }
 }

@@ -81,7 +81,7 @@ public sealed record ServiceRevision : StoreObject
     /// <summary>Only on the last revision of a removed service, while its tasks wait for their dependents.</summary>
     [Key(6)] public DeferredStop? DeferredStop { get; init; }
 
-    /// <summary>Null if the revision was stored while a manager ran version 0.5 or earlier.</summary>
+    /// <summary>Null in older records.</summary>
     [Key(7)] public ResolvedDefaults? StoredDefaults { get; init; }
 
     public override string Key => KeyOf(ServiceId, Number);
@@ -102,7 +102,7 @@ public sealed record UpdateStatus
     [Key(3)] public string Message { get; init; } = "";
 
     /// <summary>The <see cref="Service.TemplateRevision"/> before the update. It is known to work, so a failed update
-    /// rolls back to it. Null under a leader of version 0.1.</summary>
+    /// rolls back to it. Null in older records.</summary>
     [Key(4)] public ulong? From { get; init; }
 
     /// <summary>The number of outdated slots at the start: the denominator of the failure ratio.</summary>
@@ -113,7 +113,7 @@ public sealed record UpdateStatus
 
     [Key(7)] public bool HasFailed { get; init; }
 
-    /// <summary>None while a manager may run version 0.4 or earlier, so use <see cref="Reason"/> instead.</summary>
+    /// <summary>None in older records, so use <see cref="Reason"/> instead.</summary>
     [Key(8)] public UpdateReason StoredReason { get; init; }
 
     /// <summary>What the canary analysis waits for. Unlike the message, it changes only if the cause changes.</summary>

@@ -20,8 +20,7 @@ public sealed record ServiceSpec
     [Key(6)] public EndpointSpec? Endpoint { get; init; }
 
     /// <summary>Whether the cron schedule is due when either the day of month or the weekday matches. Managers set this
-    /// when a schedule is written, so schedules stored by version 0.2 still require both. Not part of the
-    /// API.</summary>
+    /// when a schedule is written, so older records still require both. Not part of the API.</summary>
     [Key(7)] public bool MatchesEitherDay { get; init; }
 
     [Key(8)] public string Namespace { get; init; } = "";
@@ -31,7 +30,7 @@ public sealed record ServiceSpec
     [Key(9)] public HostRestrictions Restrictions { get; init; }
 
     /// <summary>Whether the <see cref="DefaultOrder"/> of updates may be start-first. Managers set this when a service
-    /// is created, so services stored by version 0.3 or earlier keep stop-first. Not part of the API.</summary>
+    /// is created, so older records keep stop-first. Not part of the API.</summary>
     [Key(10)] public bool HasAutomaticOrder { get; init; }
 }
 

@@ -37,7 +37,7 @@ public enum DialBackOutcome
 
     NodeDown = 3,
 
-    /// <summary>The agent or the leader runs version 0.2 or earlier, which has no streams.</summary>
+    /// <summary>The node is outdated, and lacks <see cref="AgentHello.SupportsStreams"/>.</summary>
     Unsupported = 4,
 }
 

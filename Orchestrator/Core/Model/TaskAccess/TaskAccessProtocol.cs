@@ -26,11 +26,11 @@ public sealed record ExecStreamRequest : StreamRequest
 
     [Key(8)] public int Rows { get; init; }
 
-    /// <summary>Empty for the main container. Others need an agent with <see cref="AgentCapabilities.Pods"/>.</summary>
+    /// <summary>Empty for the main container.</summary>
     [Key(9)] public string Container { get; init; } = "";
 
     /// <summary>The command only reads, so an interruption may let a script continue. Its children are killed first,
-    /// because PostgreSQL as PID 1 restarts if it inherits one. Agents before version 0.5 ignore this.</summary>
+    /// because PostgreSQL as PID 1 restarts if it inherits one.</summary>
     [Key(10)] public bool KillsChildrenFirst { get; init; }
 }
 

@@ -69,7 +69,7 @@ public sealed record ServiceTask : StoreObject
     /// <summary>One address per network, assigned at placement and held while the task holds resources.</summary>
     [Key(12)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
-    /// <summary>When the task was first reported running; null before that, or under a leader of version 0.1.</summary>
+    /// <summary>When the task was first reported running; null before that, and in older records.</summary>
     [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
     /// <summary>The node that a task of a global service or job is pinned to; otherwise null.</summary>
@@ -191,7 +191,7 @@ public sealed record Eviction
     /// <summary>Caused by a drain. If the drain ends before the task has moved, the task stays.</summary>
     [Key(4)] public bool IsDrain { get; init; }
 
-    /// <summary>Read <see cref="Cause"/> instead. Not set if graceful, or until all managers run version 0.5.</summary>
+    /// <summary>Read <see cref="Cause"/> instead. Not set if graceful, or in older records.</summary>
     [Key(5)] public StopCause StoredCause { get; init; }
 
     public StopCause Cause => StoredCause == StopCause.Unknown ? LegacyMessages.CauseOf(this) : StoredCause;

@@ -3,7 +3,7 @@ namespace Orchestrator.Core.Model;
 /// <summary>Why a task stops. <c>StopRules</c> defines what each cause waits for.</summary>
 public enum StopCause
 {
-    /// <summary>Version 0.4 or earlier stored only a message, which matches no cause that affects a decision.</summary>
+    /// <summary>An older record has only a message, which matches no cause that affects a decision.</summary>
     Unknown = 0,
 
     /// <summary>The task ended by itself, or failed a probe.</summary>

@@ -45,7 +45,7 @@ public enum MinReadyKind
     /// <summary>The agent reports the task as starting, so it gets no requests.</summary>
     Node = 1,
 
-    /// <summary>The leader stores the task as starting, because its agent is older than version 0.4.</summary>
+    /// <summary>Only in older records: the leader stored the task as starting on behalf of its agent.</summary>
     Leader = 2,
 
     /// <summary>The task already gets requests, but the old task keeps running until the period has ended.</summary>

@@ -81,7 +81,7 @@ public sealed record TaskStatus
     /// and the value is outdated if the node is lost.</summary>
     [Key(13)] public bool IsPrimary { get; init; }
 
-    /// <summary>Null if version 0.4 or earlier wrote the status or must read it. Use <see cref="Details"/>.</summary>
+    /// <summary>Null in older records and from outdated nodes. Use <see cref="Details"/>.</summary>
     [Key(14)] public TaskError? StoredDetails
     {
         get => _rare.Details;
@@ -108,7 +108,7 @@ public sealed record TaskStatus
         init => _rare = value == OutOfMemoryAt ? _rare : _rare with { OutOfMemoryAt = value };
     }
 
-    /// <summary>The structured error. For a status of version 0.4 or earlier, it is parsed from the text.</summary>
+    /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? LegacyMessages.DetailsOf(this);
 
     public MinReadyKind MinReady =>

@@ -111,7 +111,7 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
         };
     }
 
-    /// <summary>As in <c>else if</c>. Agents of 0.2 to 0.4 do not check the token kind of that <c>if</c>.</summary>
+    /// <summary>As in <c>else if</c>. In stored templates, that <c>if</c> may be any kind of token.</summary>
     private bool IsAtChainedBlock =>
         IsPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" };
 

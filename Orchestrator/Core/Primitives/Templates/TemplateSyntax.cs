@@ -3,8 +3,7 @@ namespace Orchestrator.Core.Primitives.Templates;
 /// <summary>The subsets of Go's text/template that <see cref="TemplateParser"/> reads.</summary>
 public enum TemplateSyntax
 {
-    /// <summary>Exactly what the agents of 0.2 to 0.5 expand: fields, strings, calls, pipes, parentheses and
-    /// <c>if</c>.</summary>
+    /// <summary>For service specs: fields, strings, calls, pipes, parentheses and <c>if</c>.</summary>
     Portable,
 
     /// <summary>For secrets and configs. Adds integers, booleans, variables, <c>range</c> and <c>with</c>.</summary>
