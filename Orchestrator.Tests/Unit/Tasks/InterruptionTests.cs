@@ -100,7 +100,7 @@ internal sealed class InterruptionTests
         await rig.UntilAsync(2, TaskState.Running);
     }
 
-    /// <summary>While a manager has version 0.4, only the text is stored, and must mean the same.</summary>
+    /// <summary>Older records have only the text, which must mean the same.</summary>
     private static void AssertDetails(TaskStatus status, TaskError expected)
     {
         Assert.That(status.StoredDetails, Is.EqualTo(expected));

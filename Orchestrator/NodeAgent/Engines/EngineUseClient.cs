@@ -18,7 +18,7 @@ internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimePr
         }
         catch (JoinException)
         {
-            return WithoutLeader(request); // also under a version 0.3 leader, which lacks the route
+            return WithoutLeader(request);
         }
     }
 

@@ -58,7 +58,7 @@ internal static class VolumeIdentityFile
 
     /// <summary>Writes eight lines, one for each field. If another volume has replaced this one, eight more lines have
     /// its identity. If a cluster restore issued the identity, a last line such as <c>fork=ID</c> has the restore's ID.
-    /// Version 0.4 reads only the first eight lines.</summary>
+    /// </summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.StoredDataId, // the data ID stays the same when a volume moves
         identity.Generation, StateOf(identity),

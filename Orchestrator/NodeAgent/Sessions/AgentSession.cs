@@ -28,11 +28,11 @@ internal sealed class AgentSession(
     private ulong _assignmentVersion;
     private ulong _networkVersion;
 
-    /// <summary>Whether this leader accepts usage reports and activation requests; version 0.2 reads neither. The
-    /// cached settings may be an earlier leader's.</summary>
-    private volatile bool _acceptsUsage;
+    /// <summary>The manager has accepted the session. Usage reports and activation requests wait for this, because a
+    /// follower would discard them.</summary>
+    private volatile bool _isAccepted;
 
-    /// <summary>The leader's Raft term, from its first frame. Never completes if that frame has no term.</summary>
+    /// <summary>The leader's Raft term, from its first frame.</summary>
     public Task<ulong> Term => _term.Task;
 
     public void Wake() => _sendSignal.Set();
@@ -95,8 +95,7 @@ internal sealed class AgentSession(
         context.Managers.RecordSuccess();
         context.Status.Connected();
         Apply(settings);
-        if (settings.Term > 0)
-            _term.TrySetResult(settings.Term);
+        _term.TrySetResult(settings.Term);
     }
 
     private async Task ReceiveLoopAsync(Stream stream, ManagerConnection connection, CancellationToken ct)
@@ -157,7 +156,7 @@ internal sealed class AgentSession(
     private void Apply(SessionSettings settings)
     {
         Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "the heartbeat period is positive");
-        _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
+        _isAccepted = true;
         context.Managers.Update(settings);
         context.SettingsChanged();
         if (settings.HeartbeatPeriod < pingInterval) // only a new connection can have a shorter ping interval
@@ -219,7 +218,7 @@ internal sealed class AgentSession(
                 await SendAsync(stream, new NetworkAck { Number = applied }, ct);
             }
             await SendPendingAsync(stream, ct);
-            if (_acceptsUsage && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
+            if (_isAccepted && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
             {
                 usage = sampled;
                 await SendAsync(stream, sampled, ct);
@@ -248,7 +247,7 @@ internal sealed class AgentSession(
             context.Lease.OnRenewalSent(renewal.Number);
             await SendAsync(stream, renewal, ct);
         }
-        if (_acceptsUsage && agent.Network.TakeActivationRequests() is { IsEmpty: false } services)
+        if (_isAccepted && agent.Network.TakeActivationRequests() is { IsEmpty: false } services)
             await SendAsync(stream, new ActivationRequest { Services = services }, ct);
     }
 

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Templates;
@@ -6,6 +5,7 @@ using Orchestrator.Core.Templating;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.StoredData;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
@@ -43,7 +43,7 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 Scratch = scratch.Plan(task, podContainer, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,
-                OffersPeerImages = task.OffersPeerImages, // other nodes may supply an image that cannot be pulled
+                OffersPeerImages = true, // other nodes may supply an image that cannot be pulled
                 RequiredVolumes = task.RequiredVolumes,
                 Claims = [.. ClaimsOf(task, podContainer, container, context)],
             };
@@ -58,7 +58,7 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
         Assignment task, PodContainer? podContainer, ContainerSpec container, TemplateContext context)
     {
         if (task.Claims is not { } claims)
-            return Version05Defaults.Of(new() { Name = "", Template = new() { Container = container } }).Claims;
+            return SavedAssignments.DefaultClaimsOf(container);
         return claims.Where(claim => claim.IsDeclared || claim.Container == (podContainer?.Name ?? ""))
             .Select(claim => claim with
             {

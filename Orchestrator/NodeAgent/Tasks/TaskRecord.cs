@@ -205,8 +205,7 @@ public sealed record TaskRecord
     public bool NeedsReport(TaskStatus known, bool isCompleteSet)
     {
         var wasClusterRestored = known.State == TaskState.Assigned && Status.State > TaskState.Assigned;
-        var hasNewerField = !Status.ImageVolumes.IsEmpty; // managers of version 0.3 do not store it
-        return !AddsNothingTo(known) && (isCompleteSet || hasNewerField || wasClusterRestored);
+        return !AddsNothingTo(known) && (isCompleteSet || wasClusterRestored);
     }
 
     /// <summary>Whether the other status has a later state, or the same state and details.</summary>

@@ -10,7 +10,7 @@ internal sealed class RequestArrivals
     private TimeSpan? _readAt;
 
     /// <param name="now">a monotonic timestamp</param>
-    /// <returns>null if the rates are unknown: a proxy has no earlier sample, has crashed, or is version 0.2</returns>
+    /// <returns>null if the rates are unknown: a proxy has no earlier sample, has crashed, or omits its load</returns>
     public ImmutableArray<RequestSample>? Add(ImmutableArray<ProxyReport> reports, TimeSpan now)
     {
         var (previousCounters, seconds) = (_counters, (now - _readAt)?.TotalSeconds ?? 0);

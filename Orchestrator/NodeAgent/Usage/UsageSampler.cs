@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Usage;
 
 /// <summary>
-/// Samples the node at the interval that the leader has requested, and not at all for a leader of version 0.2. It
-/// continues between sessions, so that a new leader gets rates within one period.
+/// Samples the node at the interval that the leader has requested. It continues between sessions, so that a new leader
+/// gets rates within one period.
 /// </summary>
 internal sealed partial class UsageSampler(AgentContext agent, Func<IEnumerable<TaskRecord>> records)
 {

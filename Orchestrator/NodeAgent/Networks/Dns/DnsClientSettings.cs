@@ -34,7 +34,7 @@ internal sealed class DnsClientSettings(
         // The view's tasks are added last and win, because `prepared` may list a stopped task whose IP was reused.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0)) // 0: unknown
         {
-            // Prefer the node's own upstream settings for the task, because managers of version 0.2 send none.
+            // Prefer the node's own upstream settings for the task, because an older saved view has none.
             var upstreams = preparedUpstreams.GetValueOrDefault(task.Id)
                 ?? UpstreamsOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone);
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";

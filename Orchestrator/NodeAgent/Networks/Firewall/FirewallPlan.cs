@@ -10,7 +10,7 @@ internal static partial class FirewallPlan
     private const string Output = "OUTPUT";
     private const string Forward = "FORWARD";
 
-    /// <summary>This chain belongs to the host's administrator. Version 0.2 put its rules there.</summary>
+    /// <summary>This chain belongs to the host's administrator. swarmnet only deletes its leftover rules.</summary>
     private const string DockerUser = "DOCKER-USER";
 
     private const string AcceptOutbound = "-i sn0 -j ACCEPT";

@@ -38,10 +38,6 @@ internal static class MacRewriter
         + $"filter replace dev vx0 egress protocol all pref 1 handle 1 bpf bytecode \"{HasMark}\" "
         + "action mirred ingress redirect dev vx0\n";
 
-    /// <summary>Deletes the egress chain that version 0.3 and earlier used. Run it in the nft transaction that first
-    /// fills <c>mac_of</c>, which the new chain needs. Until then both chains run, which is harmless.</summary>
-    internal const string RemoveEgressChain = "add table netdev sn\ndelete table netdev sn\n";
-
     /// <summary>Classic BPF: <c>ld mark; ret a</c>. Not all kernels are built with the mark match of u32.</summary>
     private const string HasMark = "2,32 0 0 4294963220,22 0 0 0";
 

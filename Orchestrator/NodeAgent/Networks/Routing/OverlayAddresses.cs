@@ -40,7 +40,7 @@ internal static class OverlayAddresses
     /// <summary>The source MAC when a node forwards a request from outside the cluster to a published port.</summary>
     internal static string ClientMac(int node) => $"02:73:6e:80:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The source MAC when a node's tasks call published ports. Version 0.2 does not recognize it.</summary>
+    /// <summary>The source MAC when a node's tasks call published ports.</summary>
     internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
 
     /// <summary>The prefix length of <see cref="NextHop4"/>, a router's address on the VXLAN network.</summary>

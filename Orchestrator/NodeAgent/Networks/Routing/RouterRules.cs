@@ -1,5 +1,6 @@
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.StoredData;
 using static Orchestrator.NodeAgent.Networks.Routing.OverlayAddresses;
 using static Orchestrator.NodeAgent.Networks.Routing.PacketMarks;
 
@@ -74,7 +75,7 @@ internal static class RouterRules
         $"insert rule inet sn {ForwardChain} oifname \"up0\" meta mark != {ToHost} drop\n";
 
     /// <summary>Needs the table of <see cref="MacRewriter"/>.</summary>
-    internal static string Text() => "add table inet sn\nflush table inet sn\n" + MacRewriter.RemoveEgressChain
+    internal static string Text() => "add table inet sn\nflush table inet sn\n" + ObsoleteNetworkSetup.RemoveEgressChain
         + string.Concat(Sets.Select(set => $"add {set.Kind} {set.Name} {{ {set.Type} }}\n")) + InterfaceSets
         + string.Join('\n',
             "table inet sn {", ConntrackZones(chain: "apart"), MarkConnections(chain: "guard"), IsolateTasks,

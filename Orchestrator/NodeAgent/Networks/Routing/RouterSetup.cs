@@ -63,7 +63,7 @@ internal sealed partial class RouterSetup(
     /// <summary>Call it only once the router's and the host's rules use the new addresses.</summary>
     internal async Task RemoveReplacedAddressesAsync(CancellationToken ct)
     {
-        await _tunnel.RemoveLegacyAsync(ct);
+        await _tunnel.RemoveObsoleteAddressAsync(ct);
         await Uplink.ReleaseAsync(ct);
     }
 

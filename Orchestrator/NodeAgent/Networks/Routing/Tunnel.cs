@@ -2,21 +2,21 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.StoredData;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The host's WireGuard tunnel to other nodes. Its private key never leaves the host.</summary>
 /// <remarks>Besides its ordinary IP address, each node has two synthetic ones for VXLAN over WireGuard. Inside the
-/// tunnel, packets use the inner address (<c>OnWire</c>, in 169.254/16 for IPv4), which nodes of every version expect.
+/// tunnel, packets use the inner address (<c>OnWire</c>, in 169.254/16 for IPv4), which the other nodes expect.
 /// Clouds use that range too, so the host routes a substitute (<c>OnHost</c>, in 0.254/16) to the tunnel device. There,
 /// nftables translates between the two: see <see cref="TunnelAddresses"/>.</remarks>
 internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
 {
     private const string RoutingTable = "29550";
 
-    /// <summary>The inner address, if version 0.3 or earlier has assigned it to the device. <see cref="ApplyAsync"/>
-    /// finds it, and leaves it to <see cref="RemoveLegacyAsync"/>.</summary>
-    private IPAddress? _legacyAddress;
+    /// <summary><see cref="ApplyAsync"/> finds it, and leaves it to <see cref="RemoveObsoleteAddressAsync"/>.</summary>
+    private IPAddress? _obsoleteAddress;
 
     private string RoutingRule => $"iif {settings.TunnelDevice} table {RoutingTable}";
 
@@ -46,7 +46,7 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
         NetworkView view, IPAddress local, int mtu, ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
         var existing = devices.FirstOrDefault(device => device.Name == settings.TunnelDevice);
-        _legacyAddress = null;
+        _obsoleteAddress = null;
         if (!DataTransport.Encrypts(view))
         {
             if (existing is not null)
@@ -73,7 +73,7 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
             await IpAsync(family, $"rule add {RoutingRule} protocol kernel", ct);
         await tools.NftAsync(
             settings.HostNetns, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
-        _legacyAddress = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
+        _obsoleteAddress = ObsoleteNetworkSetup.FindTunnelAddress(existing, view.Self, family);
 
         // Loose rp_filter: decrypted packets have the nodes' addresses, which are routed through other devices.
         await tools.RunAsync(
@@ -81,16 +81,14 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
             ct);
     }
 
-    /// <summary>Removes the address and routes of version 0.3, once overlay traffic no longer uses them.</summary>
-    internal async Task RemoveLegacyAsync(CancellationToken ct)
+    /// <summary>Call it only once overlay traffic no longer uses the device's obsolete address and routes.</summary>
+    internal async Task RemoveObsoleteAddressAsync(CancellationToken ct)
     {
-        if (_legacyAddress is null)
+        if (_obsoleteAddress is null)
             return;
-        await IpAsync(_legacyAddress.AddressFamily, $"""
-            route flush dev {settings.TunnelDevice} protocol boot
-            addr del {_legacyAddress}/{_legacyAddress.GetAddressBytes().Length * 8} dev {settings.TunnelDevice}
-            """, ct);
-        _legacyAddress = null;
+        var commands = ObsoleteNetworkSetup.RemoveTunnelAddress(_obsoleteAddress, settings.TunnelDevice);
+        await IpAsync(_obsoleteAddress.AddressFamily, commands, ct);
+        _obsoleteAddress = null;
     }
 
     internal async Task RemoveAsync(ImmutableArray<HostDevice> devices, CancellationToken ct)

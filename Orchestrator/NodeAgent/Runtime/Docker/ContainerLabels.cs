@@ -46,7 +46,7 @@ internal static class ContainerLabels
     public static string NameInPodOf(IDictionary<string, string>? labels, TaskId task) =>
         Find(labels, LabelNames.PodContainer)?.Split('/') is [var owner, var name] && owner == task.Value ? name : "";
 
-    /// <summary>Containers of version 0.2 and standalone containers belong to the default namespace.</summary>
+    /// <summary>Containers without the label, such as standalone ones, belong to the default namespace.</summary>
     public static string NamespaceOf(IDictionary<string, string>? labels) =>
         Find(labels, LabelNames.Namespace) ?? Namespaces.Default;
 
