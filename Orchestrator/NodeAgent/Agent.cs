@@ -118,7 +118,7 @@ public sealed partial class Agent : IDisposable
             Streams = _streams, Usage = _usage, Status = _status,
         };
         _trust = new TrustReconciler(context, _managers, OnIdentityRenewed, () => _renewal!.Wake());
-        _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
+        _sessions = new SessionLoop(context, session) { Failed = _trust.SessionFailed };
         _renewal = new CertificateRenewal(context, _managers, _trust);
         outbox.Ready = _sessions.Wake;
         context.Network.Changed = OnNetworkChanged;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
 using Orchestrator.Executable.Configuration;
-using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft;
 
 namespace Orchestrator.Tests.Benchmarks.Sessions;

@@ -17,6 +17,9 @@ internal sealed class DirectProposer(StateStore store) : IProposer
 
     public int MaxBytes { get; set; } = int.MaxValue;
 
+    /// <summary>The log format in which the test applies its own changes.</summary>
+    public int Format { get; init; } = Transaction.CurrentFormat;
+
     /// <summary>Pauses commands until they are released.</summary>
     public void Hold() => Volatile.Write(ref open, new(TaskCreationOptions.RunContinuationsAsynchronously));
 
@@ -46,7 +49,7 @@ internal sealed class DirectProposer(StateStore store) : IProposer
 
     public ValueTask ReadBarrierAsync(CancellationToken ct) => new(Barrier(ct));
 
-    public void Apply(params ReadOnlySpan<Change> changes) => Apply(Transaction.Of(changes));
+    public void Apply(params ReadOnlySpan<Change> changes) => Apply(Transaction.Of(changes) with { Format = Format });
 
     public void Apply(Transaction transaction)
     {

@@ -24,11 +24,11 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
     private readonly TimeProvider time;
     private Task running = Task.CompletedTask;
 
-    private ManagerUnderTest(TimeSpan heartbeatPeriod, FakeTimeProvider? clock)
+    private ManagerUnderTest(TimeSpan heartbeatPeriod, FakeTimeProvider? clock, int format)
     {
         clock?.Set(Now - clock.GetUtcNow()); // certificates and rows have real dates
         time = clock ?? TimeProvider.System;
-        Proposer = new DirectProposer(Store);
+        Proposer = new DirectProposer(Store) { Format = format };
         Pki = new TestPki(Now.AddDays(-1));
         identity = Pki.Manager(Now);
         Proposer.Apply(Change.Create(NewCluster(heartbeatPeriod)));
@@ -75,9 +75,9 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
         .Features.Get<IServerAddressesFeature>()!.Addresses.Single());
 
     public static async Task<ManagerUnderTest> StartAsync(
-        TimeSpan? heartbeatPeriod = null, FakeTimeProvider? clock = null)
+        TimeSpan? heartbeatPeriod = null, FakeTimeProvider? clock = null, int format = Transaction.CurrentFormat)
     {
-        var manager = new ManagerUnderTest(heartbeatPeriod ?? TimeSpan.FromMinutes(1), clock);
+        var manager = new ManagerUnderTest(heartbeatPeriod ?? TimeSpan.FromMinutes(1), clock, format);
         await manager.app.StartAsync();
         return manager;
     }

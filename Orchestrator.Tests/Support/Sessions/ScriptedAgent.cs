@@ -1,7 +1,6 @@
 using System.Net;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
-using Orchestrator.Tests.Support.Logs;
 
 namespace Orchestrator.Tests.Support.Sessions;
 
@@ -75,9 +74,13 @@ internal sealed class ScriptedAgent : IAsyncDisposable
         return (T)message;
     }
 
-    public async Task<ManagerMessage> ReceiveAnyAsync(CancellationToken ct) =>
-        await FrameStream.ReadFrameAsync<ManagerMessage>(input, FrameLimits.FromManager, ct)
-        ?? throw new AssertionException("the manager has ended the session");
+    /// <summary>Skips the empty plugin set that every session gets.</summary>
+    public async Task<ManagerMessage> ReceiveAnyAsync(CancellationToken ct)
+    {
+        var message = await FrameStream.ReadFrameAsync<ManagerMessage>(input, FrameLimits.FromManager, ct)
+            ?? throw new AssertionException("the manager has ended the session");
+        return message is PluginSet { Plugins.IsEmpty: true } ? await ReceiveAnyAsync(ct) : message;
+    }
 
     /// <summary>Reads until the manager ends the session, in whatever way.</summary>
     public async Task UntilClosedAsync(CancellationToken ct)
@@ -94,10 +97,6 @@ internal sealed class ScriptedAgent : IAsyncDisposable
             // The stream was reset.
         }
     }
-
-    /// <summary>Serves a log request as an agent does.</summary>
-    public async Task<LogUpload> OpenLogAsync(string requestId, CancellationToken ct) =>
-        await LogUpload.OpenAsync(client, requestId, ct);
 
     public async ValueTask DisposeAsync()
     {

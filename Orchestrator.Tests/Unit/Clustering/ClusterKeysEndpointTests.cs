@@ -112,14 +112,6 @@ public sealed class ClusterKeysEndpointTests
         Assert.That(answer.Message, Does.Contain(message));
     }
 
-    [TestCase(Rotate)]
-    [TestCase(Lock)]
-    public async Task An_older_manager_prevents_both_features(string spec)
-    {
-        await _host.AsManagerAsync(isOlder: true);
-        Assert.That((string?)(await UpdateAsync(spec)).Json["code"], Is.EqualTo("upgrade_required"));
-    }
-
     [Test]
     public async Task The_unlock_key_changes_only_on_request_and_only_its_own_route_shows_it()
     {

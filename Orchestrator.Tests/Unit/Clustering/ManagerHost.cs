@@ -8,9 +8,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
@@ -121,7 +123,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         while (true)
         {
             await Node.ReadBarrierAsync(default);
-            if ((await Node.ProposeAsync(Transaction.Of(decide(Store.Current)), default)).Accepted)
+            if ((await Node.ProposeAsync(Transaction.Of(decide(Store.Current)) with { Format = Format }, default)).Accepted)
                 return;
         }
     }
@@ -181,7 +183,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
                     var formatUpgrade = new FormatUpgradeLoop(
                         Node, Store, proposer, (_, level) => new Transaction { Format = level }, NullLogger.Instance);
                     await Task.WhenAll(
-                        new ManagerLoop(Node, Store, proposer, NullLogger.Instance).RunAsync(either.Token),
+                        new ManagerLoop(Node, Store, new InFormat(Store, proposer), NullLogger.Instance).RunAsync(either.Token),
                         formatUpgrade.RunAsync(either.Token));
                 }
                 catch (OperationCanceledException) when (leadership.Lost.IsCancellationRequested)
@@ -195,5 +197,14 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         {
             // The host is stopping.
         }
+    }
+
+    /// <summary>Writes in the cluster's format, as a manager of that release would.</summary>
+    private sealed class InFormat(StateStore store, IProposer proposer) : IProposer
+    {
+        public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct) => proposer.ProposeAsync(
+            RecordSerializer.Deserialize<Transaction>(command) with { Format = store.Current.Format }, ct);
+
+        public ValueTask ReadBarrierAsync(CancellationToken ct) => proposer.ReadBarrierAsync(ct);
     }
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Tests.Support.Security;
 
@@ -150,7 +151,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task The_level_rises_when_the_last_older_manager_comes_back_as_a_newer_one()
+    public async Task The_format_rises_when_the_last_older_manager_comes_back_as_a_newer_one()
     {
         await StartAsync(3, format: Formats.Lowest);
         foreach (var host in _hosts)
@@ -158,13 +159,13 @@ public sealed class ManagersOverTlsTests
             Assert.That(_hosts.Select(each => each.Store.Current.Format), Is.All.EqualTo(Formats.Lowest));
             var port = host.EndPoint.Port;
             await host.StopAsync();
-            host.Format = Formats.Networks;
+            host.Format = Transaction.CurrentFormat;
             await host.StartAsync([], port);
-            await Eventually.TrueAsync(() => _hosts.All(other => other == host || Read(other, host) == Formats.Networks),
+            await Eventually.TrueAsync(() => _hosts.All(other => other == host || Read(other, host) == Transaction.CurrentFormat),
                 "the others know what it reads", () => string.Join('\n', _hosts.Select(each => string.Join(", ", each.Node.Status.Peers))));
         }
-        await Eventually.True("all have the higher level",
-            () => _hosts.TrueForAll(host => host.Store.Current.Format == Formats.Networks));
+        await Eventually.True("all have the higher format",
+            () => _hosts.TrueForAll(host => host.Store.Current.Format == Transaction.CurrentFormat));
     }
 
     [Test]
@@ -176,8 +177,7 @@ public sealed class ManagersOverTlsTests
         var refused = await Assert.ThrowsAsync<ProposalException>(
             () => guarded.ProposeAsync(Transaction.Of(Change.Create(network)), default).AsTask());
         Assert.That(refused!.Failure, Is.EqualTo(ProposalFailure.TooNew));
-        var node = new Node { Id = new NodeId("worker") };
-        Assert.That((await guarded.ProposeAsync(Transaction.Of(Change.Create(node)), default)).Accepted, Is.True);
+        Assert.That(Founder.Store.Current.Format, Is.EqualTo(Formats.Lowest));
     }
 
     [Test]

@@ -6,8 +6,10 @@ using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Networks;
+using Orchestrator.Tests.Unit.Upgrades;
 
 namespace Orchestrator.Tests.Unit.Gateway;
 
@@ -148,7 +150,7 @@ public sealed class GatewayRoutesTests
     public void An_older_agent_receives_no_key_and_no_password()
     {
         PutCertificate("web.test", "secret key");
-        var set = Next(hasGateway: false)!;
+        var set = (NetworkUpdate)OutdatedAgents.Adapt(Next()!, OutdatedAgentTests.Hello("0.2.0"))!;
         Assert.That(set.Services, Is.Not.Empty);
         Assert.That(Encoding.Latin1.GetString(RecordSerializer.Serialize(set)), Does.Not.Contain("secret"));
     }
@@ -200,11 +202,11 @@ public sealed class GatewayRoutesTests
         _plane.Apply(Change.Create(new GatewaySettings { Placement = GatewayPlacement.Default with { Constraints = [constraint] } }));
     }
 
-    private NetworkUpdate? Next(bool hasGateway = true)
+    private NetworkUpdate? Next()
     {
         var (before, node) = (_table, _plane.State.Node(new("idle"))!);
         _table = _table.After(_plane.State, _now);
-        var set = _session.Next(_table, node, hasGateway);
+        var set = _session.Next(_table, node);
         Assert.That(set is null or { Complete: true } || new RouteImpact(before.Routes, _table).Affects(node.Id), "the session is woken");
         return set;
     }

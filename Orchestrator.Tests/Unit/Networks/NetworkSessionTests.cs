@@ -34,22 +34,11 @@ public sealed class NetworkSessionTests
     }
 
     [Test]
-    public async Task Below_the_networks_level_no_network_state_is_stored_or_sent(CancellationToken ct)
-    {
-        await using var agent = await ConnectAsync(node, ct);
-        await agent.ReceiveAsync<AssignmentSet>(ct);
-        var row = manager.State.Node(node.NodeId)!;
-        Assert.That((row.Number, row.Description.Networking), Is.EqualTo((0, (NodeNetworking?)null)));
-        Assert.That(manager.State.Format, Is.EqualTo(Formats.Lowest));
-    }
-
-    [Test]
     public async Task When_the_level_rises_all_sessions_write_their_numbers_and_the_networks_follow(CancellationToken ct)
     {
         await using var first = await ConnectAsync(node, ct);
         await using var second = await ConnectAsync(other, ct);
         await first.ReceiveAsync<AssignmentSet>(ct);
-        manager.Proposer.Apply(new Transaction { Format = Formats.Networks });
         var state = await manager.UntilAsync(now => now.Nodes.Values.All(row => row.Number > 0), ct);
         Assert.That(state.Nodes.Values.Select(row => row.Number), Is.EquivalentTo(new[] { 1, 2 }));
         Assert.That(state.Nodes.Values.Select(row => row.Description.Networking), Is.All.Not.Null);
@@ -163,7 +152,6 @@ public sealed class NetworkSessionTests
 
     private void AddNetwork()
     {
-        manager.Proposer.Apply(new Transaction { Format = Formats.Networks });
         manager.Proposer.Apply(Change.Create(new SwarmNetwork
         {
             Id = Net, Spec = new NetworkSpec { Name = "my_net" }, Number = 1, Subnet = "10.0.1.0/24", Gateway = "10.0.1.1",

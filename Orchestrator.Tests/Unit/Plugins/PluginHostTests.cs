@@ -222,10 +222,9 @@ public sealed class PluginHostTests
         await proposer.ProposeAsync(
             Transaction.Of(Change.Create(Demo), Change.Create(Demo with { Name = "sink", Points = ExtensionPoints.Logs })), CancellationToken.None);
         var session = new SessionPlugins();
-        Assert.That(session.Next(store.Current, AgentCapabilities.Pods), Is.Null, "an older agent");
-        var set = session.Next(store.Current, AgentCapabilities.Plugins)!;
-        Assert.That(session.Next(store.Current, AgentCapabilities.Plugins), Is.Null);
-        Assert.That(new SessionPlugins().Next(StateSnapshot.Empty, AgentCapabilities.Plugins), Is.Not.Null);
+        var set = session.Next(store.Current)!;
+        Assert.That(session.Next(store.Current), Is.Null);
+        Assert.That(new SessionPlugins().Next(StateSnapshot.Empty), Is.Not.Null);
 
         await using var host = Start();
         host.Assign(set.Plugins);

@@ -165,36 +165,6 @@ public sealed class NamespaceSchedulingTests
     public void The_prefix_does_not_count_towards_the_length_of_a_listed_volume(string space, int length, bool isListed) =>
         Assert.That(VolumeInventory.CanList(EngineNames.Of(space, new string('x', length))), Is.EqualTo(isListed));
 
-    [TestCase("blue", "tier", HostRestrictions.None, true)]
-    [TestCase("", "swarmnet.service-account", HostRestrictions.None, true)]
-    [TestCase("", "tier", HostRestrictions.NoHostVolumes, true)]
-    [TestCase("", "tier", HostRestrictions.None, false)]
-    public void A_downgraded_agent_does_not_start_a_task_that_it_cannot_isolate(
-        string space, string label, HostRestrictions restrictions, bool isStopped)
-    {
-        Upgrade(AgentCapabilities.MultiTenancy | AgentCapabilities.Volumes | AgentCapabilities.TaskFiles);
-        var id = _plane.AddService("db", 1, spec => Mounting("data")(Labelled(label, "bot")(spec)) with
-        {
-            Namespace = space, Restrictions = restrictions,
-        });
-        _plane.Settle();
-        Assert.That(AssignmentOf(id).Desired, Is.LessThan(TaskState.Shutdown));
-        Assert.That(AssignmentOf(id, isOlderAgent: true).Desired == TaskState.Shutdown, Is.EqualTo(isStopped));
-        _plane.Converge();
-        Assert.That(AssignmentOf(id, isOlderAgent: true).Desired, Is.EqualTo(TaskState.Running));
-    }
-
-    [Test]
-    public void A_task_that_a_downgraded_agent_has_ended_is_replaced_and_says_why_it_waits()
-    {
-        var id = _plane.AddService("web", 1, spec => spec with { Namespace = "blue" });
-        _plane.Settle();
-        Upgrade(AgentCapabilities.Volumes);
-        _plane.Report(_plane.Wanted(id).Single(), AssignmentOf(id, isOlderAgent: true).Desired);
-        _plane.Converge();
-        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
-    }
-
     private void Upgrade(AgentCapabilities abilities) =>
         _plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = abilities } });
 
@@ -206,8 +176,8 @@ public sealed class NamespaceSchedulingTests
         return id;
     }
 
-    private Assignment AssignmentOf(ServiceId service, bool isOlderAgent = false) => AssignmentDiff
-        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, isOlderAgent ? AgentCapabilities.MultiTenancy : default).Put.Single(task => task.ServiceId == service);
+    private Assignment AssignmentOf(ServiceId service) => AssignmentDiff
+        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false).Put.Single(task => task.ServiceId == service);
 
     private static Func<ServiceSpec, ServiceSpec> Labelled(string label, string value) =>
         spec => spec with { Labels = spec.Labels.Add(label, value) };

@@ -58,38 +58,6 @@ public sealed class PodSchedulingTests
     }
 
     [Test]
-    public void A_task_waits_for_a_node_that_supports_its_features([Values("pod", "scratch", "variable")] string feature)
-    {
-        SetAbilities(Older);
-        var variable = new FileReference { Id = _plane.AddVersion("db").Id, Name = "db", Target = PodNames.VariableTarget + "A" };
-        var id = _plane.AddService("app", 1, spec => feature == "pod" ? WithPod(spec, Log) : spec with
-        {
-            Template = spec.Template.MapContainers(
-                main => feature == "scratch" ? main with { Mounts = [Scratch] } : main with { Secrets = [variable] }),
-        });
-        _plane.Converge();
-        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
-        SetAbilities(Current);
-        _plane.Settle();
-        Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(TaskState.Shutdown), "after a downgrade");
-        _plane.Converge();
-        Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
-        Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(feature == "scratch" ? TaskState.Running : TaskState.Shutdown));
-    }
-
-    [TestCase("startup.tcp", "80", TaskState.Shutdown)]
-    [TestCase("live.grpc", "80", TaskState.Shutdown)]
-    [TestCase("pre-stop", "quit", TaskState.Shutdown)]
-    [TestCase("fs-group", "5", TaskState.Running)]
-    public void A_downgraded_agent_keeps_only_options_that_act_at_creation(string option, string value, TaskState desired)
-    {
-        SetAbilities(Current | AgentCapabilities.ProbesAndFencing);
-        _plane.AddService("app", 1, spec => spec with { Labels = spec.Labels.Add($"swarmnet.{option}", value) });
-        _plane.Converge();
-        Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(desired));
-    }
-
-    [Test]
     public void A_templated_file_with_a_new_field_needs_newer_managers_and_nodes()
     {
         SetAbilities(Older);
@@ -202,6 +170,6 @@ public sealed class PodSchedulingTests
         Description = node.Description with { Capabilities = abilities, Plugins = ["Volume/local"] },
     });
 
-    private Assignment AssignmentOf(bool lacksPods = false) => AssignmentDiff
-        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, lacksPods ? AgentCapabilities.Pods : default).Put.Single();
+    private Assignment AssignmentOf() => AssignmentDiff
+        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false).Put.Single();
 }

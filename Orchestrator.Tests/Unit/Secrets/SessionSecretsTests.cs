@@ -75,14 +75,10 @@ public sealed class SessionSecretsTests
     }
 
     [Test]
-    public void An_older_agent_gets_no_empty_secret_and_ends_the_task()
+    public void A_secret_with_a_driver_is_sent_with_the_name_of_its_driver()
     {
         AddTask("a", AddService("db"));
-        Assert.That(new SessionFiles([]).Next(_plane.State, Here), Is.Empty);
-        Assert.That(new SessionFiles([]).Next(_plane.State, Here, hasDrivers: true).Single().Put.Single().Driver, Is.EqualTo("vault"));
-        Assert.That(
-            AssignmentDiff.Between(AssignmentView.Empty, _plane.State, Here, _ => false, lacking: AgentCapabilities.SecretDrivers).Put.Single().Desired,
-            Is.EqualTo(TaskState.Shutdown));
+        Assert.That(new SessionFiles([]).Next(_plane.State, Here).Single().Put.Single().Driver, Is.EqualTo("vault"));
     }
 
     [TestCase("hunter2"), TestCase("[]"), TestCase("{}"), TestCase("""{"value":"hunter2"}"""), TestCase("""{"value":null}""")]

@@ -257,7 +257,6 @@ public sealed class AdmissionTests
     [TestCase(ClusterPaths.Leave)]
     [TestCase(ClusterPaths.Withdraw)]
     [TestCase(ClusterPaths.Session)]
-    [TestCase(ClusterPaths.Logs + "/x")]
     public async Task Without_a_certificate_nothing_else_is_served(string path, CancellationToken ct)
     {
         using var client = manager.ClientOf(null);

@@ -29,13 +29,12 @@ public sealed class LeaderGateTests
     [TestCase(ClusterPaths.Renew)]
     [TestCase(ClusterPaths.Leave)]
     [TestCase(ClusterPaths.Session)]
-    [TestCase(ClusterPaths.ManagerLogs)]
     [TestCase(ClusterPaths.Invite)]
     public async Task A_manager_that_does_not_lead_names_the_one_that_does(string path, CancellationToken ct)
     {
         (manager.Leading, manager.LeaderAddress) = (null, "10.0.0.2:2377");
         using var follower = manager.Pki.Manager(ManagerUnderTest.Now);
-        using var client = manager.ClientOf(path is ClusterPaths.ManagerLogs or ClusterPaths.Invite ? follower : node);
+        using var client = manager.ClientOf(path is ClusterPaths.Invite ? follower : node);
         using var answer = await client.PostAsync(new Uri(path, UriKind.Relative), null, ct);
         await ExpectRefusalAsync(answer, "10.0.0.2:2377", ct);
     }

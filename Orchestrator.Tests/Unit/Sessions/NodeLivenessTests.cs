@@ -20,7 +20,7 @@ public sealed class NodeLivenessTests
         {
             Id = new ClusterId("c"), Spec = new ClusterSpec { HeartbeatPeriod = TimeSpan.FromSeconds(5) },
         }));
-        plane.AddNode("one", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.ProbesAndFencing } });
+        plane.AddNode("one");
         start = plane.Now.AddHours(1);
     }
 
@@ -65,12 +65,12 @@ public sealed class NodeLivenessTests
         Assert.That(Judge(log, 116).Lost, Is.EqualTo(lost));
     }
 
-    [TestCase(AgentCapabilities.None, 0)]
-    [TestCase(AgentCapabilities.ProbesAndFencing, 1)]
-    public void Only_a_node_that_can_fence_counts_as_fenced(AgentCapabilities abilities, int fenced)
+    [TestCase("0.1.0", 0)]
+    [TestCase("0.6.0", 1)]
+    public void Only_a_node_that_can_fence_counts_as_fenced(string version, int fenced)
     {
         AddTask("db", exclusive: true, grace: 1);
-        plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = abilities } });
+        plane.ChangeNode("one", node => node with { Description = node.Description with { DaemonVersion = version } });
         plane.SetNodeState("one", NodeState.Down);
         Assert.That(Judge(1000).Fenced, Has.Length.EqualTo(fenced));
     }

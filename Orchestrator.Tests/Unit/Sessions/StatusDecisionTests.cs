@@ -48,7 +48,6 @@ public sealed class StatusDecisionTests
     [Test]
     public void A_restart_of_a_sidecar_is_stored_while_the_task_runs_and_only_once()
     {
-        plane.Propose(new Transaction { Format = Formats.Pods });
         var report = Report(TaskState.Running, "up");
         plane.Apply(Decide(report).Single());
         var status = report.Update.Status with { Containers = [new PodContainerStatus { Name = "a", Restarts = 1 }] };
@@ -58,16 +57,12 @@ public sealed class StatusDecisionTests
         Assert.That(Decide(report), Is.Empty);
     }
 
-    [TestCase(false, "")]
-    [TestCase(true, "local image")]
-    public void A_notice_is_kept_when_every_manager_can_read_it(bool isNew, string kept)
+    [Test]
+    public void A_notice_is_kept()
     {
-        if (isNew)
-            plane.Propose(new Transaction { Format = Formats.Images });
         var report = Report(TaskState.Running, "up");
         var changes = Decide(report with { Update = report.Update with { Status = report.Update.Status with { Notice = "local image" } } });
-        Assert.That(((ServiceTask)changes.Single().Value!).Status.Notice, Is.EqualTo(kept));
-        Assert.That(FormatRules.Of(Transaction.Of(changes.AsSpan())), Is.EqualTo(isNew ? Formats.Images : Formats.Lowest));
+        Assert.That(((ServiceTask)changes.Single().Value!).Status.Notice, Is.EqualTo("local image"));
     }
 
     [Test]

@@ -13,7 +13,6 @@ public sealed class RouteIndexTests
     public void Apply_accepts_exactly_the_services_that_conflict_with_no_other([Seeds(20)] int seed)
     {
         var (random, plane) = (new Random(seed), new ControlPlane());
-        plane.Propose(new Transaction { Format = Formats.Gateway });
         for (var step = 0; step < 200; step++)
         {
             var service = RandomService(random);
@@ -33,8 +32,9 @@ public sealed class RouteIndexTests
     public void Conflicting_labels_of_an_older_version_still_load_and_block_no_other_update()
     {
         var plane = new ControlPlane();
-        plane.Apply(Change.Create(ServiceWith(1, "a.test", "auto")), Change.Create(ServiceWith(3, "a.test", "auto")));
-        plane.Propose(new Transaction { Format = Formats.Gateway });
+        var old = Transaction.Of(Change.Create(ServiceWith(1, "a.test", "auto")), Change.Create(ServiceWith(3, "a.test", "auto")));
+        Assert.That(plane.Propose(old with { Format = Formats.Events }).Accepted);
+        plane.Propose(new Transaction());
         var service = plane.State.Services.Values.First();
         plane.Apply(Change.Update(service with { Spec = service.Spec with { Mode = new ServiceMode { Replicas = 2 } } }));
         Assert.That(new StateBuilder(StateSnapshot.Empty, 2) { Format = Formats.Gateway }.Load([.. plane.State.Services.Values]), Is.Null);

@@ -62,21 +62,6 @@ public sealed class SecretStoreTests
         Assert.That(RefusalOf([.. late]), Is.EqualTo(new Rejection(RefusalKind.Missing, "Secrets/1")));
     }
 
-    [Test]
-    public void Only_changes_that_involve_secrets_need_the_secrets_format()
-    {
-        plane.Apply(Change.Create(Secret("1", "db")));
-        plane.AddService("plain", 1);
-        plane.AddService("named", 1, spec => WithRef(spec, "1", "db"));
-        var (plain, named) = (plane.State.ServiceNamed("plain")!, plane.State.ServiceNamed("named")!);
-        Assert.That(FormatOf(Change.Update(plain)), Is.EqualTo(Formats.Lowest));
-        Assert.That(FormatOf(Change.Update(named)), Is.EqualTo(Formats.Secrets));
-        Assert.That(FormatOf(Change.Create(plane.State.Revision(named.Id, 1)!)), Is.EqualTo(Formats.Secrets));
-        Assert.That(FormatOf(Change.Update(plain), Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(Formats.Secrets));
-    }
-
-    private static int FormatOf(params ReadOnlySpan<Change> changes) => FormatRules.Of(Transaction.Of(changes));
-
     private static Secret Secret(string id, string name) => new() { Id = new FileId(id), Name = name, Data = new byte[] { 1 } };
 
     private static ServiceSpec WithRef(ServiceSpec spec, string id, string name) => spec with

@@ -56,7 +56,6 @@ public sealed class StoredKindTests
             var change = write(kind.Find(before, value.Key) ?? value);
             Apply(store, change);
             Assert.That(StateDifference.Between(before, store.Current).Single(), Is.EqualTo(new ChangedKey(kind.Table, value.Key)));
-            Assert.That(FormatRules.Of(Transaction.Of(change)), Is.InRange(kind.Format, StoredKinds.CurrentFormat));
         }
         Assert.That(kind.Objects(store.Current), Is.Empty);
         Assert.That(store.Current.Names, Is.Empty);

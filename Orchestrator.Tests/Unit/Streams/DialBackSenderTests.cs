@@ -53,13 +53,6 @@ internal sealed class DialBackSenderTests
     }
 
     [Test]
-    public async Task An_older_leader_is_recognized_by_its_missing_route(CancellationToken ct)
-    {
-        await using var older = await ScriptedManager.StartAsync(_follower);
-        Assert.That(await InviteAsync(_node, ct, older.Address), Is.EqualTo(DialBackOutcome.Unsupported));
-    }
-
-    [Test]
     public async Task A_node_that_is_down_is_not_waited_for(CancellationToken ct)
     {
         using var down = _leader.AddNode(node => node with { Status = node.Status with { State = NodeState.Down } });

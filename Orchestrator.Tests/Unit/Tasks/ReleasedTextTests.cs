@@ -30,10 +30,9 @@ internal sealed class ReleasedTextTests
             : NodeChanges.Lost(ready, expected.HasFlag(NodeConditions.NoDaemon), Now)!;
         if (expected.HasFlag(NodeConditions.Fenced))
             down = down with { Status = down.Status.AsFenced() };
-        var old = FormatRules.ToStore(down, Formats.DataSafety);
+        var old = down with { Status = down.Status with { StoredConditions = null } };
 
         Assert.That((old.Status.Message, old.Status.Conditions), Is.EqualTo((released, expected)));
-        Assert.That(FormatRules.OfNode(old), Is.LessThan(Formats.Version05));
         var status = down.Status with { Message = Reworded };
         Assert.That(
             (status.HasLeft, status.IsFenced, status.HasNoDaemon),
@@ -95,26 +94,7 @@ internal sealed class ReleasedTextTests
     {
         var old = new TaskStatus { State = TaskState.Starting, Message = released };
         foreach (var status in new[] { old, old with { Message = Reworded, StoredMinReady = holder } })
-            Assert.That((status.MinReady, LeaderMinReady.AwaitsMinReady(TaskWith(status))), Is.EqualTo((holder, holder == MinReadyKind.Leader)));
-    }
-
-    [TestCase(Formats.DataSafety)]
-    [TestCase(Formats.Version05)]
-    public void The_fields_of_a_task_are_stored_once_all_managers_can_read_them(int level)
-    {
-        var plane = new ControlPlane();
-        plane.Propose(new Transaction { Format = level });
-        var node = plane.AddNode("one");
-        plane.AddService("web", 1);
-        plane.Settle();
-        var status = new TaskStatus { State = TaskState.Failed, StoredMinReady = MinReadyKind.Node, HasUnappliedUploads = true }
-            .WithError(LegacyMessages.HostShutdown, TaskError.Of(TaskErrorKind.HostEvent));
-        var update = new TaskStatusUpdate { TaskId = plane.State.Tasks.Values.Single().Id, Status = status };
-
-        var stored = (ServiceTask)StatusDecision.Decide(plane.State, [new(node.Id, update)], plane.Now).Single().Value!;
-
-        Assert.That(FormatRules.OfTask(stored) == Formats.Version05, Is.EqualTo(level == Formats.Version05));
-        Assert.That(TaskExits.CauseOf(stored), Is.EqualTo(StopCause.HostEvent));
+            Assert.That(status.MinReady, Is.EqualTo(holder));
     }
 
     [TestCase("manually requested rollback", UpdateReason.Requested)]
@@ -125,7 +105,7 @@ internal sealed class ReleasedTextTests
     [TestCase("update in progress", UpdateReason.None)]
     public void An_update_status(string released, UpdateReason reason, string wait = "")
     {
-        var old = FormatRules.ToStore(new UpdateStatus().WithMessage(released, reason), Formats.DataSafety);
+        var old = new UpdateStatus { Message = released };
         Assert.That((old.StoredReason, old.Reason, LegacyMessages.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
         Assert.That(old.WithMessage(Reworded, reason).Reason, Is.EqualTo(reason));
     }

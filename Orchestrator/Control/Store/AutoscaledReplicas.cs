@@ -3,7 +3,7 @@ namespace Orchestrator.Control.Store;
 /// <summary>The effective replica count. The spec of an autoscaled service holds only its initial count.</summary>
 public static class AutoscaledReplicas
 {
-    /// <summary>Null unless the service is autoscaled. Versions before 0.3 store the label, but ignore it.</summary>
+    /// <summary>Null unless the service is autoscaled.</summary>
     public static AutoscalePolicy? PolicyOf(this StateSnapshot state, Service service) =>
         state.Format < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
 
@@ -23,7 +23,7 @@ public static class AutoscaledReplicas
     /// <param name="old">null for a new service</param>
     public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false)
     {
-        if (state.Format < Formats.Usage || AutoscaleOptions.Of(spec) is not { } policy)
+        if (AutoscaleOptions.Of(spec) is not { } policy)
             return spec;
         if (old is not null && state.PolicyOf(old) is not null)
             return With(spec, old.Spec.Mode.Replicas);

@@ -17,7 +17,7 @@ public sealed record Transaction
 
     [Key(1)] public ImmutableArray<Change> Changes { get; init; } = [];
 
-    /// <summary>The time of the decision, used only for events. Absent in entries of version 0.1.</summary>
+    /// <summary>The time of the decision, used only for events. Absent in the oldest entries.</summary>
     [Key(2)] public DateTimeOffset At { get; init; }
 
     /// <summary>The ID of a node that has just become the leader, used for events; otherwise empty.</summary>
@@ -27,8 +27,9 @@ public sealed record Transaction
 
     /// <summary>Joins transactions that a dry-run copy of the state has accepted one after another.</summary>
     /// <param name="start">the index before the first one; later versions exist only in the dry-run copy</param>
-    public static Transaction Join(IEnumerable<Transaction> steps, ulong start) => new()
+    public static Transaction Join(IReadOnlyList<Transaction> steps, ulong start) => new()
     {
+        Format = steps.Select(step => step.Format).Append(UpgradeGate.OldestWritableFormat).Max(),
         Changes =
         [
             .. steps.SelectMany(step => step.Changes)

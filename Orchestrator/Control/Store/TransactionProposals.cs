@@ -20,5 +20,6 @@ public static class TransactionProposals
         return applied;
     }
 
-    public static ReadOnlyMemory<byte> ToCommand(this Transaction transaction) => RecordSerializer.Serialize(transaction);
+    public static ReadOnlyMemory<byte> ToCommand(this Transaction transaction) =>
+        RecordSerializer.Serialize(transaction);
 }

@@ -47,7 +47,7 @@ internal sealed class ClusterBootstrap(
         var ingress = IngressNetwork.New(
             StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now,
             node with { Description = routed });
-        // A new cluster has no older managers, so it starts at the current format.
+        // A new cluster starts at the newest format, which its only manager supports.
         return Transaction.Of(Change.Create(ingress.Cluster), Change.Create(ingress.Network), Change.Create(node)) with
         {
             Format = Transaction.CurrentFormat,

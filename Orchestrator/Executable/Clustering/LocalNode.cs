@@ -63,7 +63,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _identities = new IdentityDirectory(_paths.Root, context.Encryption);
         _logger = context.Logging.For("NodeMembership.LocalNode");
         _leaveSteps = new LeaveSteps(context, _logger);
-        _rejoin = new WorkerRejoin(context, _logger);
+        _rejoin = new WorkerRejoin(context);
         _roleLoop = new RoleLoop(context, _stateFile, () => _runningNode, _logger);
         _identityWatch = new IdentityWatch(context.Time);
         _localEngine = HostDescription.Read(context.Options);

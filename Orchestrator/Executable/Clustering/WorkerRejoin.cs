@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Security;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.Configuration;
@@ -10,7 +9,7 @@ using Orchestrator.NodeAgent.Clustering;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>Rejoins a worker as the same node after its certificate expired or its managers' address changed.</summary>
-internal sealed class WorkerRejoin(HostContext context, ILogger logger)
+internal sealed class WorkerRejoin(HostContext context)
 {
     private readonly string _formerPath = Path.Combine(context.Options.DataDirectory, "expired-identity");
 
@@ -30,20 +29,14 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
                 + "of a backup from before a rotation. Leaving stops this node's tasks, and keeps its volumes.");
 
         var host = new JoiningHost(context.Options.Hostname, command.Availability) { Former = former, IsMember = true };
-        NodeIdentity renewed;
         try
         {
-            renewed = await ClusterJoin.RunAsync(command, host, context, ct);
+            return await ClusterJoin.RunAsync(command, host, context, ct);
         }
         catch (ApiException rejection)
         {
             throw NodeRoleErrors.AlreadyMember($"It cannot rejoin: {rejection.Message}");
         }
-        if (renewed.NodeId == former.NodeId)
-            return renewed;
-        // Version 0.4 and earlier ignore the former identity, and create a new node.
-        await new JoinRollback(new LiveIdentity(renewed), command.RemoteAddresses, context, logger).DisposeAsync();
-        throw NodeRoleErrors.AlreadyMember("It can rejoin as the same node once the managers are upgraded.");
     }
 
     /// <summary>Keeps an expired identity for a rejoin. The worker cannot report leaving, so its node stays.</summary>

@@ -26,6 +26,7 @@ using Orchestrator.Manager.Leader.Volumes;
 using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Manager.Usage.History;
 using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.Raft;
@@ -41,7 +42,7 @@ internal sealed class LeaderLoops
     private readonly RaftNode _raft;
     private readonly HistoryStore _history;
     private readonly FencedProposer _fenced;
-    private readonly FormatGuard _proposer; // also rejects changes that a manager of an older version cannot read
+    private readonly FormatGuard _proposer;
     private readonly HostContext _context;
     private volatile ControllerLoop? _autoscaler;
     private RemoteDataPathProbe? _remoteProbe; // set before the dispatcher runs
@@ -83,10 +84,21 @@ internal sealed class LeaderLoops
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.For("Roles.LeaderLoops"));
-        StartControllers(loops);
-        StartClusterLoops(loops, streams);
-        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _remoteProbe = new RemoteDataPathProbe(streams, _context.Time);
+        loops.Start("dispatcher", Dispatcher.RunAsync);
+        loops.StartOnce("addresses", SendManagerAddressesAsync);
+        loops.Start("log format", CreateFormatUpgradeLoop().RunAsync);
+        try
+        {
+            await MigrationBarrier.WaitAsync(_store, ended.Token);
+            StartControllers(loops);
+            StartClusterLoops(loops, streams);
+            await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token);
+        }
+        catch (OperationCanceledException) when (ended.IsCancellationRequested)
+        {
+            // The leadership has ended, or the daemon is stopping.
+        }
     }
 
     private void StartControllers(LoopGroup loops)
@@ -126,10 +138,7 @@ internal sealed class LeaderLoops
     private void StartClusterLoops(LoopGroup loops, INodeStreams streams)
     {
         var (time, logs) = (_context.Time, _context.Logging);
-        _remoteProbe = new RemoteDataPathProbe(streams, time);
-        loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", new ManagerLoop(_raft, _store, _proposer, logs.For("Managers.ManagerLoop")).RunAsync);
-        loops.Start("level", CreateSchemaUpgradeLoop().RunAsync);
         loops.Start("ca", new CaRotationLoop(_store, _proposer, time, logs.For("Managers.CaRotationLoop")).RunAsync);
         loops.Start("ca expiry", new CaExpiryLoop(
             _store, _proposer, time, _context.Ids, logs.For("Managers.CaExpiryLoop")).RunAsync);
@@ -141,7 +150,6 @@ internal sealed class LeaderLoops
         loops.Start("repository checks", new RepositoryCheckLoop(
             backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, time).RunAsync);
-        loops.StartOnce("addresses", SendManagerAddressesAsync);
         loops.StartOnce("news", RecordLeaderChangeAsync);
         loops.Start("hooks", DeliverWebhooksAsync);
         var raftMembers = new LocalManagerGroup(_raft, _store);
@@ -153,7 +161,7 @@ internal sealed class LeaderLoops
             Logger = logs.For("Leader.Volumes.VolumeMoveLoop"),
         }.RunAsync);
         loops.Start("images", new ImageLoop(
-            _store, _fenced, streams, time, logs.For("Leader.Images.ImageLoop")) { Self = self }.RunAsync);
+            _store, _proposer, streams, time, logs.For("Leader.Images.ImageLoop")) { Self = self }.RunAsync);
     }
 
     private async Task SendManagerAddressesAsync(CancellationToken ct)
@@ -171,7 +179,7 @@ internal sealed class LeaderLoops
             // The first leader of a cluster has no node row yet. Its event is the creation of that node.
             if (status.Membership.Find(status.Self) is { } self
                 && _store.Current.Node(new NodeId(self.Node)) is not null)
-                await _fenced.ProposeAsync(new Transaction { At = _context.Now, Leader = self.Node }, ct);
+                await _proposer.ProposeAsync(new Transaction { At = _context.Now, Leader = self.Node }, ct);
         }
         catch (ProposalException)
         {
@@ -198,8 +206,7 @@ internal sealed class LeaderLoops
         },
         _context.Logging.For("Certificates.CertificateLoop"));
 
-    /// <summary>Raises the stored state's schema version (<c>Format</c>) once all managers are upgraded.</summary>
-    private FormatUpgradeLoop CreateSchemaUpgradeLoop() => new(
+    private FormatUpgradeLoop CreateFormatUpgradeLoop() => new(
         _raft, _store, _fenced,
         (state, format) => FormatMigration.To(format, state, new NetworkId(_context.Ids.Next()), _context.Now),
         _context.Logging.For("Managers.LevelLoop"));

@@ -12,6 +12,7 @@ using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Plugins;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Manager.Usage.History;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
@@ -63,7 +64,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             });
         Keys = new KeyReconciler(store, Node, context.Encryption, context.Logging.For("Roles.KeyFollower"));
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
-        Proposer = new FormatGuard(store, Node); // rejects proposals that an older manager could not read
+        Proposer = new FormatGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.For("Managers.GroupAdmission"));
         _joiner = new GroupJoiner(

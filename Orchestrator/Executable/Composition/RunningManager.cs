@@ -6,7 +6,6 @@ using Orchestrator.Core.Security;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Sessions;
-using Orchestrator.Manager.Sessions.Logs;
 using Orchestrator.Manager.Streams;
 using Orchestrator.Manager.Usage;
 using Orchestrator.Manager.Usage.History;
@@ -37,9 +36,7 @@ internal sealed class RunningManager : IAsyncDisposable
         Streams = new StreamBroker(_dialBacks.SendAsync, context.Time, context.Ids);
         _usageRelay = new UsageRelay(identity, context.Time, () => Replica.LeaderAddress);
         Usage = new UsageSource(() => Replica.Dispatcher, _usageRelay);
-        var relay = new LogRelay(identity, context.Time, () => Replica.LeaderAddress);
-        Output = new TaskOutput(new TaskStreams(Streams, context.Time, (tasks, options, ct) =>
-            Replica.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
+        Output = new TaskOutput(new TaskStreams(Streams, context.Time));
     }
 
     public ManagerReplica Replica => _replica ?? throw new InvariantException( // OpenAsync sets it before it returns

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Logging;
-using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
@@ -27,10 +27,22 @@ internal static partial class ForcedCluster
             Address = state.AdvertiseAddress,
         };
         NewGroup.FromMember(options, new RaftContext(store, logger, context.Time) { Encryption = context.Encryption },
-            () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
+            () => Recover(store.Current, state, new NetworkId(context.Ids.Next()), context.Now).ToCommand());
         // The agent must connect to the local manager, not to former ones that may have removed this node.
         DurableFile.Remove(Path.Combine(context.Paths.Agent, AgentStateFile.Name));
         LogCreated(logger, state.ClusterId, state.NodeId, store.Current.Index);
+    }
+
+    /// <summary>Includes the migration of older state: the recovery raises the format, so no leader would migrate.
+    /// </summary>
+    internal static Transaction Recover(
+        StateSnapshot stored, StoredNode self, NetworkId newIngressId, DateTimeOffset now)
+    {
+        _ = ManagerIn(stored, self); // a log without the cluster's state cannot be migrated either
+        var migration = FormatMigration.To(Transaction.CurrentFormat, stored, newIngressId, now);
+        var migrated = StateStore.After(stored, migration, out var rejection)
+            ?? throw new InvariantException($"the migration was refused: {rejection}");
+        return Transaction.Join([migration, SoleManager.Of(migrated, ManagerIn(migrated, self))], stored.Index);
     }
 
     private static Node ManagerIn(StateSnapshot snapshot, StoredNode state)

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Executable.Recovery;
@@ -23,7 +22,7 @@ internal static class SoleManager
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null; // from a backup, as opposed to --force-new-cluster
         // A node may have volumes that the backup lacks. Tasks with volumes wait until each node reports its volumes.
-        if (isRestore && state.Format >= Formats.DataSafety)
+        if (isRestore)
             nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
         // A move or volume restore may have finished writing its target after this state was saved. Unlock the target.
         var volumes = VolumeLocks.AfterRecovery(state);

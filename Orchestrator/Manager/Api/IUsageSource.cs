@@ -5,6 +5,6 @@ namespace Orchestrator.Manager.Api;
 /// <summary>The leader's view of current usage, on any manager.</summary>
 public interface IUsageSource
 {
-    /// <returns><see cref="UsageSnapshot.Empty"/> on timeout, or if the leader runs version 0.2 or earlier</returns>
+    /// <returns><see cref="UsageSnapshot.Empty"/> on timeout</returns>
     Task<UsageSnapshot> ReadAsync(CancellationToken ct);
 }

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Leader;
 
@@ -18,7 +17,7 @@ internal sealed partial class CaExpiryLoop(
     public async Task<Requeue> CheckAsync(CancellationToken ct)
     {
         var now = time.GetUtcNow();
-        if (store.Current is not { Format: >= Formats.Teams, Cluster: { } cluster }
+        if (store.Current.Cluster is not { } cluster
             || CaRotations.BeginIfExpiring(cluster, now, ids) is not { } next)
             return new(Period);
         var change = Change.Update(next with { Meta = next.Meta.Touched(now) });

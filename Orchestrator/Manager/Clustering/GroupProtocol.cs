@@ -32,7 +32,7 @@ public sealed record RaftJoinRequest
     [Key(2)] public string Address { get; init; } = "";
 
     /// <summary>The newest version of the log entry format that the member can read.</summary>
-    [Key(3)] public int Format { get; init; } = Formats.Lowest;
+    [Key(3)] public int Format { get; init; }
 }
 
 [MessagePackObject]

@@ -23,7 +23,6 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         {
             for (var failures = 0; ;)
             {
-                var logFormat = store.Current.Format;
                 var requeue = Requeue.Retry;
                 try
                 {
@@ -34,7 +33,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
                     LogNotWritten(logger, name, e.Message);
                 }
                 failures = requeue.IsRetry ? failures + 1 : 0;
-                if (await WaitAsync(requeue.IsRetry ? new(Retry.Delay(failures, 0)) : requeue, logFormat, ct))
+                if (await WaitAsync(requeue.IsRetry ? new(Retry.Delay(failures, 0)) : requeue, ct))
                     await Task.Delay(Debounce, time, ct);
             }
         }
@@ -62,9 +61,8 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         }
     }
 
-    /// <returns>whether the wait ended with a change that the step watches, or with a new Raft log format, which
-    /// may enable work that the step has skipped</returns>
-    private async Task<bool> WaitAsync(Requeue requeue, int logFormat, CancellationToken ct)
+    /// <returns>whether the wait ended with a change that the step watches</returns>
+    private async Task<bool> WaitAsync(Requeue requeue, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
         List<Task> wakeups = [.. requeue.OnCompletion ?? []]; // the completion of any of these tasks ends the wait
@@ -83,8 +81,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
             if (_nextChange is not { IsCompleted: true })
                 break;
             await _nextChange;
-            hasChanged = requeue.OnChange is { } isRelevant // the step's watch predicate
-                && (isRelevant(_watch!.Current) || store.Current.Format != logFormat);
+            hasChanged = requeue.OnChange is { } isRelevant && isRelevant(_watch!.Current);
             _nextChange = _watch!.MoveNextAsync().AsTask();
         }
         while (!hasChanged && !wakeups.Exists(wakeup => wakeup.IsCompleted));

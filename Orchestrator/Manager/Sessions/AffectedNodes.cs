@@ -10,8 +10,7 @@ internal static class AffectedNodes
     /// <returns>null if every node is affected</returns>
     public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
-        // An upgrade of the store's format version may add fields to every node.
-        if (change.Keys is not { } keys || before.Format != change.Snapshot.Format)
+        if (change.Keys is not { } keys)
             return null;
         var nodes = new HashSet<NodeId>();
         foreach (var key in keys)

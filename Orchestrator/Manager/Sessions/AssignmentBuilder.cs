@@ -5,7 +5,6 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Legacy;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Volumes;
 
@@ -14,13 +13,8 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Builds a task's assignment: everything that the agent on its node needs to run it. Pure.</summary>
 internal static class AssignmentBuilder
 {
-    public static Assignment Of(ServiceTask task, TaskState desired, StateSnapshot state, AgentCapabilities lacking)
-    {
-        var assignment = AssignedVolumes.AddTo(WithoutVolumes(task, state), task, state);
-        var mustStop = desired < TaskState.Shutdown
-            && DowngradedAgents.CannotRun(task, assignment.Restrictions, lacking, state);
-        return assignment with { Desired = mustStop ? TaskState.Shutdown : desired };
-    }
+    public static Assignment Of(ServiceTask task, TaskState desired, StateSnapshot state) =>
+        AssignedVolumes.AddTo(WithoutVolumes(task, state), task, state) with { Desired = desired };
 
     private static Assignment WithoutVolumes(ServiceTask task, StateSnapshot state)
     {
@@ -34,7 +28,7 @@ internal static class AssignmentBuilder
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            ServiceLabels = LabelsOf(spec, state),
+            ServiceLabels = ExclusiveServices.RequestedLabels(spec),
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
             Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
@@ -77,12 +71,6 @@ internal static class AssignmentBuilder
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };
     }
-
-    /// <summary>The "exclusive" label makes a partitioned node fence (stop) the task. An old client may have added the
-    /// label implicitly, and <see cref="ExclusiveServices.RequestedLabels"/> removes it then. That must wait until all
-    /// managers are upgraded: a version 0.3 leader would assume that the task was fenced, and replace it.</summary>
-    private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec spec, StateSnapshot state) =>
-        state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels;
 
     /// <summary>A port range, or port 0 of a task with addresses. The task's allocation has the numbers.</summary>
     private static bool IsAllocatedByScheduler(PortConfig port, ServiceTask task) =>

@@ -9,9 +9,6 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> De
 {
     public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
 
-    /// <summary>The store's format version when sent. An upgrade can change how tasks are supervised.</summary>
-    public int Format { get; init; }
-
     /// <summary>The port detection settings by task ID. Omits tasks with <see cref="PortDetection.None"/>.</summary>
     public SortedMap<PortDetectionInputs> Detection { get; init; } = SortedMap<PortDetectionInputs>.Empty;
 }
@@ -33,20 +30,17 @@ internal sealed record AssignmentDelta(
 
 /// <summary>Compares the assignments last sent to an agent with the current state. Pure.</summary>
 /// <remarks>A task's spec never changes, and its status comes from the agent. So a task is resent only for a change of
-/// its <see cref="Instructions"/>, its <see cref="PortDetectionInputs"/> or the store's format version. Other settings,
-/// such as the stop grace period, are updated whenever the task is resent.</remarks>
+/// its <see cref="Instructions"/> or its <see cref="PortDetectionInputs"/>. Other settings, such as the stop grace
+/// period, are updated whenever the task is resent.</remarks>
 internal static class AssignmentDiff
 {
     /// <param name="isStopDelayed">whether a task must keep running, such as while other nodes route to it</param>
     public static AssignmentDelta Between(
-        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isStopDelayed,
-        AgentCapabilities lacking = AgentCapabilities.None)
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isStopDelayed)
     {
         var (tasks, delayedStops) = (state.TasksOn(node), view.DelayedStops);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
         var (detection, forcedResends) = PortDetectionInputs.Diff(view.Detection, state, tasks);
-        if (view.Format != state.Format)
-            forcedResends = forcedResends.Union(view.Tasks.Keys);
         foreach (var key in KeysToCompare(view, tasks, forcedResends))
         {
             var task = tasks.GetValueOrDefault(key);
@@ -57,12 +51,9 @@ internal static class AssignmentDiff
             if (task is null && sent is not null)
                 removed.Add(new TaskId(key));
             else if (InstructionsOf(task, isDelayed) is { } current && (current != sent || forcedResends.Contains(key)))
-                put.Add(AssignmentBuilder.Of(task!, current.Desired, state, lacking) with
-                {
-                    DefersSuspension = isDelayed,
-                });
+                put.Add(AssignmentBuilder.Of(task!, current.Desired, state) with { DefersSuspension = isDelayed });
         }
-        var next = new AssignmentView(tasks, delayedStops) { Detection = detection, Format = state.Format };
+        var next = new AssignmentView(tasks, delayedStops) { Detection = detection };
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
     }
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
@@ -31,7 +30,7 @@ internal sealed class CloneGuard(SessionsContext context)
         // Only a later heartbeat proves that the original is alive: one may have been in flight at the first attempt.
         var isOriginalAlive = context.Sessions.LastSeen.GetValueOrDefault(node.Value).At
             > attempts.First + (context.State.HeartbeatTimeouts.Heartbeat / 2);
-        if (!isRecorded && isOriginalAlive && context.State.Format >= Formats.Version05)
+        if (!isRecorded && isOriginalAlive)
             await context.Nodes.ChangeAsync(
                 node, row => row.CloneAddress.Length == 0 ? row with { CloneAddress = address } : null, ct);
         throw new RejectedException(StatusCodes.Status409Conflict, hasOtherSession

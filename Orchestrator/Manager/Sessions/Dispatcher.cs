@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Usage;
-using Orchestrator.Manager.Legacy;
 using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -41,10 +41,7 @@ public sealed class Dispatcher
         };
         _dataPathMonitor = new DataPathMonitor(context, _shared.Nodes);
         Enrollment = new Admission(context, _shared.Nodes, logger);
-        Logs = new LogBroker(context, sessions);
     }
-
-    internal LogBroker Logs { get; }
 
     /// <summary>Handles node joins, certificate renewals and leaves.</summary>
     internal Admission Enrollment { get; }
@@ -68,13 +65,14 @@ public sealed class Dispatcher
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var first = RouteTable.Of(_context.Store.Current);
         _shared.DelayedStops.Begin(before: null, first); // a task stops only after the nodes stop routing to it
-        _shared.Table = first;
+        SetTable(first);
         Lifetime = stop.Token;
         Task[] loops =
         [
             WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token),
             _shared.DelayedStops.RunAsync(stop.Token), _shared.Statuses.RunAsync(stop.Token),
-            _liveness.RunAsync(stop.Token), ExpireCutoversAsync(stop.Token), _dataPathMonitor.RunAsync(stop.Token),
+            OnceMigratedAsync(_liveness.RunAsync), OnceMigratedAsync(_dataPathMonitor.RunAsync),
+            ExpireCutoversAsync(stop.Token),
             _shared.Usage.RunAsync(stop.Token), _assignmentPacer.RunAsync(_shared.Sessions, stop.Token),
         ];
         try
@@ -86,6 +84,12 @@ public sealed class Dispatcher
             // First, so that the agents connect to the next leader as early as possible.
             _shared.Sessions.Stop("this manager is no longer the leader");
             await stop.CancelAndWaitAsync(loops);
+        }
+
+        async Task OnceMigratedAsync(Func<CancellationToken, Task> loop)
+        {
+            await _shared.Migrated.Task.WaitAsync(stop.Token);
+            await loop(stop.Token);
         }
     }
 
@@ -115,7 +119,7 @@ public sealed class Dispatcher
             return _context.Store.Current.Node(node) is { IsDown: false }
                 ? DialBackOutcome.NoSession
                 : DialBackOutcome.NodeDown;
-        if (!hello.SupportsStreams) // version 0.2 and earlier
+        if (!hello.SupportsStreams)
             return DialBackOutcome.Unsupported;
         return session.TrySend(dialBack) ? DialBackOutcome.Sent : DialBackOutcome.NoSession;
     }
@@ -152,13 +156,20 @@ public sealed class Dispatcher
             var before = _shared.Table;
             var next = before.After(state ?? before.State, _context.Now);
             _shared.DelayedStops.Begin(before, next);
-            _shared.Table = next;
+            SetTable(next);
             if (next.Version != before.Version)
                 _routesChanged.Set();
             if (!next.Cutovers.IsEmpty)
                 _cutoverInProgress.Set();
             return next;
         }
+    }
+
+    private void SetTable(RouteTable table)
+    {
+        _shared.Table = table;
+        if (MigrationBarrier.IsOpen(table.State))
+            _shared.Migrated.TrySetResult();
     }
 
     /// <summary>Rebuilds the route table periodically during a domain's cutover, to detect its timeout.</summary>

@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
@@ -6,7 +5,6 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
@@ -15,9 +13,6 @@ namespace Orchestrator.Manager.Sessions;
 public static class DispatchingEndpoints
 {
     private const int MaxBodyBytes = 64 * 1024;
-
-    /// <summary>Enough for the ids of about 35 000 tasks.</summary>
-    private const int MaxTaskLogsBytes = 1024 * 1024;
 
     /// <param name="currentDispatcher">serves the agents; null unless this manager is the leader</param>
     /// <param name="leaderAddress">the leader's <c>ip:port</c> if that is another manager; otherwise empty</param>
@@ -40,8 +35,6 @@ public static class DispatchingEndpoints
             .Requires(Verb.Read, "engine-use");
         Post(ClusterPaths.DeletedVolumes, DeletedVolumesAsync).Requires(Verb.Delete, "volume-record");
         Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
-        Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
-        Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
         Post(ClusterPaths.Invite, SendDialBackAsync).Requires(Verb.Create, "stream-invitation");
         Post(ClusterPaths.Usage, UsageAsync).Requires(Verb.Read, "usage");
 
@@ -148,38 +141,6 @@ public static class DispatchingEndpoints
         // The dispatcher closes its sessions itself, and sends the reason.
         if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), input, output, context.RequestAborted))
             context.Abort();
-    }
-
-    private static async Task LogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
-    {
-        var peer = ClusterCall.PeerOf(context);
-        StreamingBody.Allow(context);
-        var request = (string)context.Request.RouteValues["requestId"]!;
-        try
-        {
-            if (await dispatcher.Logs.TryReceiveAsync(request, peer.NodeId, context.Request.Body, ct))
-                return;
-        }
-        catch (Exception e) when (e is OperationCanceledException or ChannelClosedException)
-        {
-            // The reader or the agent disconnected: respond as for a late upload.
-        }
-        throw new RejectedException(StatusCodes.Status404NotFound, "this log stream has no reader");
-    }
-
-    private static async Task ManagerLogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
-    {
-        dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
-        var request = await ClusterCall.ReadAsync<TaskLogsRequest>(context, MaxTaskLogsBytes, ct);
-        var tasks = request.Nodes
-            .SelectMany(node => node.Tasks, (node, task) => new { node.NodeId, task })
-            .ToLookup(pair => pair.NodeId, pair => pair.task);
-        context.Response.ContentType = ClusterPaths.BodyType;
-        await context.Response.StartAsync(ct);
-        await context.Response.Body.FlushAsync(ct);
-        await foreach (var line in dispatcher.Logs.ReadAsync(tasks, request.Options, ct))
-            await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, line, ct);
-        await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, new LogEnd(), ct);
     }
 
     /// <summary>Tells a node's agent to open a stream to the calling manager.</summary>

@@ -9,7 +9,7 @@ internal static class InPlaceRestarts
     /// <returns>the <see cref="Assignment.InPlaceRestart"/>; a null attempt limit means unlimited</returns>
     public static RestartPolicy? PolicyOf(StateSnapshot state, ServiceTask task)
     {
-        if (state.Format < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
+        if (state.Service(task.ServiceId)?.Spec is not { } spec
             || !spec.Labels.ContainsKey(WorkloadLabels.Origin) // not from a Kubernetes manifest
             || !HasMoreToKeep(state.SpecOf(task).Template))
             return null;

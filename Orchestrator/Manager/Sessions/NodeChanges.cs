@@ -1,5 +1,4 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Volumes;
 
@@ -14,7 +13,8 @@ internal static class NodeChanges
     public static Node? Connected(
         Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)
     {
-        description = ToStorable(description, node, state);
+        if (description.Volumes is { } inventory)
+            description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
         // The number determines the node's overlay addresses.
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady
@@ -23,27 +23,6 @@ internal static class NodeChanges
         return status == node.Status && number == node.Number && Canonical.Same(description, node.Description)
             ? null
             : node with { Status = status, Description = description, Number = number, Meta = node.Meta.Touched(now) };
-    }
-
-    /// <summary>Drops the fields that the oldest manager cannot read, according to the store's format.</summary>
-    private static NodeDescription ToStorable(NodeDescription description, Node node, StateSnapshot state)
-    {
-        if (state.Format < Formats.Networks && description.Networking is not null)
-            description = description with { Networking = null };
-        if (state.Format < Formats.Images && description.Capabilities != AgentCapabilities.None)
-            description = description with { Capabilities = AgentCapabilities.None };
-        if (state.Format < Formats.Volumes && description.Volumes is not null)
-            description = description with { Volumes = null };
-        if (description.Volumes is { } inventory)
-            description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
-        if (state.Format < Formats.Volumes && description.Networking is { } full)
-            description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
-        if (state.Format < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
-            description = description with { Networking = failing with { ProxyError = "" } };
-        if (state.Format < Formats.Version05 && description.Networking is { } observed)
-            description = description with { Networking = observed with { FailingRoutes = [], UnreachablePeers = [] } };
-        // A version 0.2 leader would ignore memory pressure, and its managers would derive different events.
-        return state.Format < Formats.Usage ? description.WithMemoryPressure("") : description;
     }
 
     /// <summary>The node has missed heartbeats, but is not yet considered down.</summary>

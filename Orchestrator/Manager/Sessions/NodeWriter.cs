@@ -20,8 +20,7 @@ internal sealed class NodeWriter(DispatchingContext context)
                 return false;
             if (change(node) is not { } next)
                 return true;
-            var stored = FormatRules.ToStore(next, context.Store.Current.Format);
-            var applied = await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(stored)), ct);
+            var applied = await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(next)), ct);
             if (applied.Accepted)
                 return true;
         }

@@ -5,11 +5,9 @@ internal sealed class SessionPlugins
     private ImmutableArray<PluginRecord>? _sent;
 
     /// <summary>The first set is sent even if it is empty, to replace that of an earlier session.</summary>
-    /// <returns>null if the agent has the current set, or does not support plugins</returns>
-    public PluginSet? Next(StateSnapshot state, AgentCapabilities capabilities)
+    /// <returns>null if the agent has the current set</returns>
+    public PluginSet? Next(StateSnapshot state)
     {
-        if (!capabilities.HasFlag(AgentCapabilities.Plugins))
-            return null;
         // A manager takes its other plugins from its own state.
         var plugins = state.PluginsOn(NodeRole.Worker);
         if (_sent is { } sent && sent.SequenceEqual(plugins))

@@ -87,13 +87,22 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
     private async Task StoreReportAsync(AgentStatusReport report, CancellationToken ct)
     {
-        var adding = context.Statuses.AddAsync(session, report, ct).AsTask();
+        var adding = QueueAsync(report, ct);
         while (!adding.IsCompleted)
         {
             await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Dispatch.Time, ct));
             context.Sessions.Touch(session.Node);
         }
         await adding;
+    }
+
+    /// <summary>Statuses wait for the migration outside the queue, where they would block the other nodes' leases.
+    /// </summary>
+    private async Task QueueAsync(AgentStatusReport report, CancellationToken ct)
+    {
+        if (!report.Updates.IsEmpty)
+            await context.Migrated.Task.WaitAsync(ct);
+        await context.Statuses.AddAsync(session, report, ct);
     }
 
     /// <summary>Tells the failure detector that the node's side ended the session, unless this manager did.</summary>

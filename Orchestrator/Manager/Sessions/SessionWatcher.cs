@@ -1,8 +1,8 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Secrets;
 using Orchestrator.Manager.Sessions.Volumes;
+using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -24,7 +24,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private ulong _lastSequenceNumber;
 
     /// <summary>The inputs with which <see cref="WriteNodeAsync"/> last ran, to skip a repeat.</summary>
-    private (Node? Stored, NodeDescription? Description, int Format) _lastWrite;
+    private (Node? Stored, NodeDescription? Description) _lastWrite;
 
     /// <summary>The settings that were sent last.</summary>
     public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
@@ -32,8 +32,6 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     public bool HasHello => _hello.Task.IsCompleted;
 
     private NodeDescription Description => Volatile.Read(ref _description);
-
-    private bool Supports(AgentCapabilities capability) => Description.Capabilities.HasFlag(capability);
 
     public void OnHello(AgentHello hello)
     {
@@ -65,6 +63,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
             return;
         }
         await WaitForHelloAsync(ct);
+        await context.Migrated.Task.WaitAsync(ct);
         await using var driverSecrets = new SessionSecrets(session.Node, context.Secrets, session.Wake);
         while (!await context.IsRemovedAsync(session.Node, ct))
         {
@@ -87,19 +86,17 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         if (state.Node(session.Node) is { IsDown: true })
             return;
         await SendNetworksAsync(table, ct);
-        // Version 0.1 cannot parse this message, and gets no task that needs secrets or configs.
-        if (Supports(AgentCapabilities.TaskFiles))
-            foreach (var set in _secretsAndConfigs.Next(state, session.Node, Supports(AgentCapabilities.SecretDrivers)))
+        if (Description.Capabilities.HasFlag(AgentCapabilities.TaskFiles))
+            foreach (var set in _secretsAndConfigs.Next(state, session.Node))
                 await SendAsync(set, ct);
-        if (Supports(AgentCapabilities.MultiTenancy) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
+        if (_tokens.Next(state, context.Dispatch.Now) is { } tokens)
             await SendAsync(tokens, ct);
         await SendAssignmentsAsync(state, ct);
-        if (Supports(AgentCapabilities.SecretDrivers))
-            foreach (var provided in driverSecrets.Next(state))
-                await SendAsync(provided, ct);
+        foreach (var provided in driverSecrets.Next(state))
+            await SendAsync(provided, ct);
         if (_volumes.Next(state, Description) is { } volumes)
             await SendAsync(volumes, ct);
-        if (_plugins.Next(state, Description.Capabilities) is { } plugins)
+        if (_plugins.Next(state) is { } plugins)
             await SendAsync(plugins, ct);
     }
 
@@ -119,14 +116,12 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     // A node with a session and heartbeats is ready, even if it was marked Unknown or Down before.
     private async Task WriteNodeAsync(CancellationToken ct)
     {
-        var (state, description) = (context.State, Description);
-        var stored = state.Node(session.Node);
+        var (stored, description) = (context.State.Node(session.Node), Description);
         // A node's number identifies it in overlay networks. Numbers are allocated one node at a time.
-        var needsNumber = stored is { Number: 0 } && description.Networking is not null
-            && state.Format >= Formats.Networks; // the schema version that added overlay networks
+        var needsNumber = stored is { Number: 0 } && description.Networking is not null;
         // Most wake-ups do not concern the stored node.
         var isUnchanged = ReferenceEquals(stored, _lastWrite.Stored)
-            && ReferenceEquals(description, _lastWrite.Description) && state.Format == _lastWrite.Format;
+            && ReferenceEquals(description, _lastWrite.Description);
         if (!needsNumber && isUnchanged)
             return;
         // A node that has missed its heartbeats stays Unknown, although its session is open.
@@ -135,14 +130,13 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await (needsNumber
             ? context.Nodes.ChangeSerialAsync(session.Node, MarkConnected, ct)
             : context.Nodes.ChangeAsync(session.Node, MarkConnected, ct));
-        _lastWrite = (stored, description, state.Format);
+        _lastWrite = (stored, description);
 
         Node? MarkConnected(Node node)
         {
             // Null means that there is nothing to change, here and in the result.
             var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
-            var supportsCaRotation = state.Format >= Formats.Teams;
-            var tls = supportsCaRotation ? session.Hello?.Tls : null;
+            var tls = session.Hello?.Tls;
             var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
             return isSame ? next : (next ?? node) with { Tls = tls };
         }
@@ -164,13 +158,13 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await SendAsync(settings, ct);
     }
 
-    /// <summary>Skips agents of version 0.1, which cannot parse network updates. Task stops wait until nodes have
-    /// applied the new routes, so if there is nothing to send, this acknowledges on the node's behalf.</summary>
+    /// <summary>Task stops wait until nodes have applied the new routes, so if there is nothing to send, this
+    /// acknowledges on the node's behalf.</summary>
     private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
     {
         if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)
             return;
-        if (session.Networks.Next(table, self, Supports(AgentCapabilities.Gateway)) is { } update)
+        if (session.Networks.Next(table, self) is { } update)
             await SendAsync(update, ct);
         else
             context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion);
@@ -178,8 +172,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
-        var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.DelayedStops.IsDelayed, lacking: ~Description.Capabilities);
+        var delta = AssignmentDiff.Between(_view, state, session.Node, context.DelayedStops.IsDelayed);
         _view = delta.Next;
         if (delta.ToSet(_lastSequenceNumber) is not { } message)
             return;
@@ -194,5 +187,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     }
 
     private ValueTask SendAsync(ManagerMessage message, CancellationToken ct) =>
-        session.Outbound.Writer.WriteAsync(message, ct);
+        (session.Hello is { } hello ? OutdatedAgents.Adapt(message, hello) : message) is { } adapted
+            ? session.Outbound.Writer.WriteAsync(adapted, ct)
+            : ValueTask.CompletedTask;
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Secrets;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Manager.Usage;
 
 namespace Orchestrator.Manager.Sessions;
@@ -21,6 +22,10 @@ internal sealed record SessionsContext(
         get => _table;
         set => _table = value;
     }
+
+    /// <summary>Completes once <see cref="Table"/> is past the <see cref="MigrationBarrier"/>. Until then, sessions
+    /// only receive heartbeats and renew leases: the nodes keep their tasks, and nothing is written.</summary>
+    public TaskCompletionSource Migrated { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Task stops that are delayed until the nodes no longer route to those tasks.</summary>
     public DelayedStops DelayedStops { get; } = new(Sessions, Dispatch.Time);

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions;
@@ -21,26 +20,24 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = StatusToStore(state, task, report.Update.Status, now);
+            var status = StatusToStore(task, report.Update.Status);
             if (!Supersedes(task.Status, status))
                 continue;
-            var recordsStart = status.State == TaskState.Running && state.Format >= Formats.Lifecycle;
             changed[task.Key] = task with
             {
                 Status = status,
                 PromotionIndex = Primaries.PromotionIndexAfter(state, task, status),
                 Meta = task.Meta.Touched(now),
-                RunningSince = task.RunningSince ?? (recordsStart ? now : null),
+                RunningSince = task.RunningSince ?? (status.State == TaskState.Running ? now : null),
             };
         }
         // Volume changes first: if the transaction is split, no status is stored before the changes that it causes.
         return [.. VolumeProgress.After(state, changed.Values, now), .. changed.Values.Select(Change.Update)];
     }
 
-    private static TaskStatus StatusToStore(
-        StateSnapshot state, ServiceTask task, TaskStatus reported, DateTimeOffset now)
+    private static TaskStatus StatusToStore(ServiceTask task, TaskStatus reported)
     {
-        var status = LeaderMinReady.Apply(state, task, StatusSanitizer.Sanitize(reported, state.Format), now);
+        var status = StatusSanitizer.Sanitize(reported);
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.
         return task.Status.StoredMinReady == MinReadyKind.WithFallback && status.State.IsTerminal()

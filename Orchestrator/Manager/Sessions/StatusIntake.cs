@@ -34,13 +34,10 @@ internal sealed class StatusIntake(DispatchingContext context, ILogger logger)
     {
         try
         {
-            _writer.TrackMinReady(context.Store.Current.Tasks.Values);
             var interval = Task.CompletedTask;
             while (true)
             {
-                var arrival = _queue.Reader.WaitToReadAsync(ct).AsTask();
-                await _writer.ReplayMinReadyAsync(until: arrival, ct); // a separate loop could overwrite newer reports
-                await arrival;
+                await _queue.Reader.WaitToReadAsync(ct);
                 await interval;
                 var batch = TakeBatch();
                 interval = Task.Delay(IntervalOf(context.Store.Current.Nodes.Count), context.Time, ct);

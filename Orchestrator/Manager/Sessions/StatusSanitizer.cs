@@ -7,34 +7,8 @@ internal static class StatusSanitizer
     private const int MaxTextLength = 2048;
     private const int MaxPorts = 256;
 
-    public static TaskStatus Sanitize(TaskStatus status, int format) => WithinLimits(WithoutNewFields(status, format));
-
-    /// <summary>Clears the fields that the oldest manager cannot read, according to the store's format.</summary>
-    private static TaskStatus WithoutNewFields(TaskStatus status, int format)
-    {
-        if (format < Formats.Images)
-            status = status with { Notice = "" };
-        if (format < Formats.Gateway)
-            status = status with { Detected = null };
-        if (format < Formats.Pods)
-            status = status with { Containers = [] };
-        if (format < Formats.DataSafety)
-            status = status with
-            {
-                Suspension = null, IsRestarting = false, IsPrimary = false, Restarts = 0, ImageVolumes = [],
-            };
-        if (format < Formats.Version05)
-            status = status with
-            {
-                Suspension = status.Suspension is null ? null : status.Suspension with { WasKilled = false },
-                StoredDetails = null, StoredMinReady = MinReadyKind.None, OutOfMemoryAt = null,
-                AwaitsLongRequest = false, HasUnappliedUploads = false,
-            };
-        return status;
-    }
-
     /// <summary>Truncates long texts and lists, and drops unknown enum values and invalid ports.</summary>
-    private static TaskStatus WithinLimits(TaskStatus status) => status with
+    public static TaskStatus Sanitize(TaskStatus status) => status with
     {
         Notice = Truncate(status.Notice),
         Message = Truncate(status.Message),

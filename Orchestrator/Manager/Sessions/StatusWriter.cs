@@ -9,35 +9,10 @@ internal sealed partial class StatusWriter(DispatchingContext context, ILogger l
 
     private const int MaxUpdatesPerLogEntry = 1024;
 
-    private static readonly TimeSpan MinReadyPoll = TimeSpan.FromMilliseconds(250);
-
-    /// <summary>Running tasks that <see cref="LeaderMinReady"/> stores as starting for their minReadySeconds.</summary>
-    private readonly HashSet<TaskId> _awaitingMinReady = [];
-
     public async Task WriteAsync(IEnumerable<ReportedStatus> reports, CancellationToken ct)
     {
         foreach (var chunk in reports.Chunk(MaxUpdatesPerLogEntry))
             await WriteUntilStoredAsync([.. chunk], ct);
-    }
-
-    public void TrackMinReady(IEnumerable<ServiceTask> tasks) =>
-        _awaitingMinReady.UnionWith(tasks.Where(LeaderMinReady.AwaitsMinReady).Select(task => task.Id));
-
-    /// <summary>An agent reports "running" only once. This repeats that report for the tracked tasks, so that each is
-    /// stored as running when its period ends. It returns when no task is left, or <paramref name="until"/> completes.
-    /// </summary>
-    public async Task ReplayMinReadyAsync(Task until, CancellationToken ct)
-    {
-        while (_awaitingMinReady.Count > 0)
-        {
-            var state = context.Store.Current;
-            _awaitingMinReady.RemoveWhere(id => !LeaderMinReady.AwaitsMinReady(state.Task(id)));
-            var reports = _awaitingMinReady.Select(id => LeaderMinReady.ReportOf(state.Task(id)!)).ToList();
-            await WriteUntilStoredAsync(reports, ct);
-            ct.ThrowIfCancellationRequested();
-            if (await Task.WhenAny(until, Task.Delay(MinReadyPoll, context.Time, ct)) == until)
-                return;
-        }
     }
 
     /// <summary>Each iteration decides again, and finds no change for the reports that are already stored. A log entry
@@ -51,7 +26,6 @@ internal sealed partial class StatusWriter(DispatchingContext context, ILogger l
             var changes = StatusDecision.Decide(state, reports, context.Now);
             if (changes.IsEmpty)
                 return;
-            TrackMinReady(changes.Select(change => change.Value).OfType<ServiceTask>());
             var part = changes.Length <= limit ? changes : changes[..limit];
             try
             {

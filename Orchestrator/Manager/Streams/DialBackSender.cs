@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
@@ -32,9 +31,7 @@ internal sealed class DialBackSender(
             using var body = new ByteArrayContent(RecordSerializer.Serialize(request));
             using var response = await _client.PostAsync(new Uri($"https://{leader}{ClusterPaths.Invite}"), body, ct);
             if (!response.IsSuccessStatusCode)
-                return response.StatusCode == HttpStatusCode.NotFound
-                    ? DialBackOutcome.Unsupported
-                    : DialBackOutcome.NoLeader;
+                return DialBackOutcome.NoLeader;
             var content = await response.Content.ReadAsByteArrayAsync(ct);
             return RecordSerializer.Deserialize<DialBackResponse>(content).Outcome;
         }

@@ -1,20 +1,13 @@
 using System.Collections.Concurrent;
 using Orchestrator.Core.Serialization;
-using Orchestrator.Manager.Sessions.Logs;
 
 namespace Orchestrator.Manager.Streams;
 
 /// <summary>Reads the logs and statistics of tasks, over one stream to each of their nodes.</summary>
-/// <param name="fallback">reads logs through the leader, if the node or the leader runs version 0.2 or earlier</param>
-internal sealed class TaskStreams(
-    StreamBroker streams, TimeProvider time,
-    Func<ILookup<NodeId, TaskId>, LogOptions, CancellationToken, IAsyncEnumerable<LogLine>> fallback)
+internal sealed class TaskStreams(StreamBroker streams, TimeProvider time)
 {
     /// <summary>Includes opening the streams. A hung runtime loses only its own node's statistics.</summary>
     private static readonly TimeSpan StatsTimeout = TimeSpan.FromSeconds(15);
-
-    /// <summary>Version 0.1 ignores <see cref="LogOptions.SendsUsage"/> and sends logs, so request none.</summary>
-    private static readonly LogOptions StatsAsLog = new() { SendsUsage = true, Tail = 0 };
 
     /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap.</summary>
     public IAsyncEnumerable<LogLine> ReadLogsAsync(
@@ -58,12 +51,6 @@ internal sealed class TaskStreams(
             await stream.CompleteWritesAsync(ct);
             return await log.ReceiveAsync(stream, ct) ? "" : NodeLog.Truncated;
         }
-        catch (NodeStreamException e) when (e.IsUnsupported)
-        {
-            await foreach (var line in fallback(log.Tasks.ToLookup(_ => log.Node), options, ct))
-                await log.Lines.Writer.WriteAsync(line, ct);
-            return "";
-        }
         catch (NodeStreamException e)
         {
             return e.Message;
@@ -77,22 +64,9 @@ internal sealed class TaskStreams(
     private async Task ReadStatsAsync(
         NodeId node, ImmutableArray<TaskId> tasks, Action<TaskStats> add, CancellationToken ct)
     {
-        try
-        {
-            await using var stream = await streams.OpenAsync(node, new StatsStreamRequest { Tasks = tasks }, ct);
-            await stream.CompleteWritesAsync(ct);
-            while (await FrameStream.ReadFrameAsync<TaskStats>(stream, FrameLimits.Stats, ct) is { } stats)
-                add(stats);
-        }
-        catch (NodeStreamException e) when (e.IsUnsupported)
-        {
-            await foreach (var line in fallback(tasks.ToLookup(_ => node), StatsAsLog, ct))
-            {
-                if (line.Stream == LogStream.System)
-                    continue;
-                var stats = RecordSerializer.Deserialize<ContainerStats>(line.Text);
-                add(new TaskStats { TaskId = line.TaskId, ReadAt = line.Timestamp, Stats = stats });
-            }
-        }
+        await using var stream = await streams.OpenAsync(node, new StatsStreamRequest { Tasks = tasks }, ct);
+        await stream.CompleteWritesAsync(ct);
+        while (await FrameStream.ReadFrameAsync<TaskStats>(stream, FrameLimits.Stats, ct) is { } stats)
+            add(stats);
     }
 }

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
 using Orchestrator.NodeAgent.Usage;
@@ -47,11 +46,6 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     {
         try
         {
-            if (options.SendsUsage)
-            {
-                await WriteStatsAsync(task, output, ct);
-                return;
-            }
             var isFound = name.Length > 0
                 ? await _containers.ReadAsync(task, name, options, output, ct)
                 : await ReadMainAsync(task, options, output, ct);
@@ -75,16 +69,6 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
             return null;
         var stats = await PodUsage.ReadAsync(agent.Runtime, record, ct);
         return new TaskStats { TaskId = task, ReadAt = agent.Now, Stats = stats };
-    }
-
-    /// <summary>Version 0.2 managers request statistics as a log line.</summary>
-    private async Task WriteStatsAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
-    {
-        if (await ReadStatsAsync(task, ct) is not { } reading)
-            return;
-        var text = RecordSerializer.Serialize(reading.Stats);
-        await output.WriteAsync(
-            new LogLine { TaskId = task, Stream = LogStream.Stdout, Timestamp = reading.ReadAt, Text = text }, ct);
     }
 
     /// <returns>false if there is no container, or that of a pod has never started</returns>

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 using Orchestrator.NodeAgent.Engines;
-using Orchestrator.NodeAgent.Logs;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Streams;
 using Orchestrator.NodeAgent.Tasks;
@@ -15,8 +14,7 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// A bidirectional stream to one manager, on which the agent receives assignments, and sends statuses and heartbeats.
 /// Exclusive tasks (never two per slot) need a lease from the leader, without which the node fences (stops) them.
 /// </summary>
-internal sealed class AgentSession(
-    AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan pingInterval)
+internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, TimeSpan pingInterval)
 {
     /// <summary>From the connection to the manager's first frame.</summary>
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
@@ -71,7 +69,6 @@ internal sealed class AgentSession(
         finally
         {
             await EndAsync();
-            await logs.CloseAsync();
         }
 
         Task StartSending(Stream body, CancellationToken closedByManager) => sending = watchdog.WatchBodyAsync(
@@ -134,12 +131,6 @@ internal sealed class AgentSession(
                 case DialBackMessage dialBack: // a manager asks this agent to open a stream to it
                     context.Streams.QueueDialBack(
                         dialBack.Manager.Length > 0 ? dialBack : dialBack with { Manager = connection.Address });
-                    break;
-                case LogRequest request:
-                    logs.Open(request, connection);
-                    break;
-                case LogCancel cancel:
-                    logs.Cancel(cancel.RequestId);
                     break;
                 case NodeRemoved:
                     return;

@@ -2,13 +2,11 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Transport;
-using Orchestrator.NodeAgent.Logs;
-using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>Maintains a session with a manager. Tasks keep running while there is none.</summary>
-internal sealed partial class SessionLoop(AgentContext agent, AgentSessionContext context, RunnerTable runners)
+internal sealed partial class SessionLoop(AgentContext agent, AgentSessionContext context)
     : IDisposable
 {
     /// <summary>Pings detect a frozen or unreachable manager, which is unlikely for an in-process one.</summary>
@@ -131,7 +129,7 @@ internal sealed partial class SessionLoop(AgentContext agent, AgentSessionContex
     {
         var ping = context.Managers.PingInterval;
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var session = new AgentSession(agent, context, new LogStreams(agent, runners), ping);
+        var session = new AgentSession(agent, context, ping);
         Volatile.Write(ref _session, session);
         var watching = WatchAsync(session, manager, lifetime);
         try

@@ -50,7 +50,8 @@ internal sealed class AgentRig : IAsyncDisposable
 
     public bool IsHostStopping { get; set; }
 
-    public int MaxStreams { get; init; } = 64;
+    /// <summary>Connects a node stream in memory, as on a manager.</summary>
+    public Func<string, Stream?> ConnectLocally { get; init; } = _ => null;
 
     /// <summary>The daemon's engine labels. Set them before starting the agent.</summary>
     public ImmutableSortedDictionary<string, string> EngineLabels { get; set; } = StringMap.Empty;
@@ -69,7 +70,6 @@ internal sealed class AgentRig : IAsyncDisposable
             DataDirectory = _directory.Path,
             Hostname = "alpha",
             Managers = [.. managers],
-            MaxStreams = MaxStreams,
             EngineLabels = EngineLabels,
             Reserved = new NodeResources { MemoryBytes = 1 << 20 },
             GenericResources = [new GenericResource { Kind = "gpu", Unit = "one" }],
@@ -81,6 +81,7 @@ internal sealed class AgentRig : IAsyncDisposable
         {
             Loggers = NullLoggerFactory.Instance,
             Network = Network,
+            ConnectLocally = ConnectLocally,
             IsHostStopping = (_, _) => Task.FromResult(IsHostStopping),
         });
         _run = _agent.RunAsync(_stop.Token);

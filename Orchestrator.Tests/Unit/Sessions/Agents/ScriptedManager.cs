@@ -30,11 +30,6 @@ internal sealed class ScriptedManager : IAsyncDisposable
 
     public SessionSettings Settings { get; set; } = new();
 
-    public ConcurrentDictionary<string, ConcurrentQueue<LogLine>> Logs { get; } = new();
-
-    /// <summary>The outcome of each finished log stream.</summary>
-    public ConcurrentDictionary<string, string> LogEnds { get; } = new();
-
     /// <summary>Handles the other paths: join, renew, leave, CA.</summary>
     public Func<HttpContext, Task> Other { get; set; } = context =>
     {
@@ -88,8 +83,6 @@ internal sealed class ScriptedManager : IAsyncDisposable
         context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
         if (context.Request.Path == ClusterPaths.Session)
             await ServeSessionAsync(context);
-        else if (context.Request.Path.StartsWithSegments(ClusterPaths.Logs, out var id))
-            await ServeLogsAsync(context, id.Value!.TrimStart('/'));
         else
             await Other(context);
     }
@@ -109,24 +102,6 @@ internal sealed class ScriptedManager : IAsyncDisposable
         await session.SendAsync(session.Greeting);
         await _sessions.Writer.WriteAsync(session);
         await session.ListenAsync();
-    }
-
-    private async Task ServeLogsAsync(HttpContext context, string id)
-    {
-        var lines = Logs.GetOrAdd(id, _ => new());
-        try
-        {
-            await context.Response.Body.FlushAsync();
-            var (body, aborted) = (context.Request.Body, context.RequestAborted);
-            LogMessage? message;
-            while ((message = await FrameStream.ReadFrameAsync<LogMessage>(body, 1 << 20, aborted)) is LogLine line)
-                lines.Enqueue(line);
-            LogEnds[id] = message is LogEnd ? "complete" : "broken off";
-        }
-        catch (Exception e)
-        {
-            LogEnds[id] = e.GetType().Name;
-        }
     }
 }
 

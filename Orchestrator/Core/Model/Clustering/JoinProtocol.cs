@@ -43,12 +43,6 @@ public static class ClusterPaths
     /// <summary>POST, frames both ways: <see cref="AgentMessage"/> in, <see cref="ManagerMessage"/> out.</summary>
     public const string Session = "/swarmnet/v1/session";
 
-    /// <summary>POST to <c>Logs/{requestId}</c>: frames of <see cref="LogMessage"/>.</summary>
-    public const string Logs = "/swarmnet/v1/logs";
-
-    /// <summary>POST, managers only: <see cref="TaskLogsRequest"/> → frames of <see cref="LogMessage"/>.</summary>
-    public const string ManagerLogs = "/swarmnet/v1/manager/logs";
-
     /// <summary>POST, managers only: <see cref="DialBackRequest"/> → <see cref="DialBackResponse"/>.</summary>
     public const string Invite = "/swarmnet/v1/manager/invite";
 

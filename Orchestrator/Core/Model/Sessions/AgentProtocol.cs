@@ -23,7 +23,7 @@ public sealed record AgentHello : AgentMessage
     /// <summary>The agent can open a log or exec stream on request, by a <see cref="DialBackMessage"/>.</summary>
     [Key(2)] public bool SupportsStreams { get; init; }
 
-    /// <summary>Null from version 0.2 and earlier, which cannot rotate the CA. A change starts a new session.</summary>
+    /// <summary>Null if the agent cannot rotate the CA. A change starts a new session.</summary>
     [Key(3)] public NodeTls? Tls { get; init; }
 }
 
@@ -53,11 +53,10 @@ public sealed record AgentDescription : AgentMessage
     [Key(0)] public NodeDescription Description { get; init; } = new();
 }
 
+/// <summary>A message from the leader on an agent's session stream. Tags 3 and 4 are reserved.</summary>
 [Union(0, typeof(SessionSettings))]
 [Union(1, typeof(AssignmentSet))]
 [Union(2, typeof(StatusAck))]
-[Union(3, typeof(LogRequest))]
-[Union(4, typeof(LogCancel))]
 [Union(5, typeof(NodeRemoved))]
 [Union(6, typeof(NetworkUpdate))]
 [Union(7, typeof(SecretOrConfigSet))]
@@ -88,7 +87,7 @@ public sealed record SessionSettings : ManagerMessage
     /// <summary>Null in a cluster whose CA was never rotated.</summary>
     [Key(5)] public TrustSettings? Trust { get; init; }
 
-    /// <summary>Usage report interval. Zero up to version 0.2, which reads no usage or activation messages.</summary>
+    /// <summary>The interval between usage reports.</summary>
     [Key(6)] public TimeSpan UsagePeriod { get; init; }
 }
 
@@ -185,7 +184,7 @@ public sealed record Assignment
 
     [Key(27)] public TaskId? StartsAfter { get; init; }
 
-    /// <summary>Since version 0.4: the leader responds to requests for images that the node cannot pull.</summary>
+    /// <summary>The leader responds to requests for images that the node cannot pull.</summary>
     [Key(28)] public bool OffersPeerImages { get; init; }
 
     /// <summary>A database dump will be loaded, so the task counts as running only once it listens on a port of its
@@ -193,16 +192,15 @@ public sealed record Assignment
     [Key(29)] public bool MustListen { get; init; }
 
     /// <summary>The old tasks keep running as fallbacks during the <see cref="MinReady"/> period. This task therefore
-    /// need not wait for that period: it counts as running once it has passed a health check or probe. Agents before
-    /// version 0.5 ignore this, and keep the task in Starting.</summary>
+    /// need not wait for that period: it counts as running once it has passed a health check or probe.</summary>
     [Key(30)] public bool HasFallback { get; init; }
 
     /// <summary>The ports on which the service's other replicas listen. A task without a health check waits for those
-    /// that its image exposes. Agents before version 0.5 wait only briefly for any exposed port.</summary>
+    /// that its image exposes.</summary>
     [Key(31)] public ImmutableArray<int> PeerPorts { get; init; } = [];
 
-    /// <summary>The task also waits for containers outside the cluster that write to these mounts. Null from a leader
-    /// before version 0.6.</summary>
+    /// <summary>The task also waits for containers outside the cluster that write to these mounts. Null in older
+    /// saved assignments.</summary>
     [Key(32)] public ImmutableArray<WriterClaim>? Claims { get; init; }
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
@@ -218,7 +216,7 @@ public sealed record SecretOrConfigSet : ManagerMessage
 
     [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
 
-    /// <summary>Sent after their tasks. Only for agents with <see cref="AgentCapabilities.SecretDrivers"/>.</summary>
+    /// <summary>Sent after their tasks.</summary>
     [Key(2)] public ImmutableArray<ProvidedSecret> Provided { get; init; } = [];
 }
 
@@ -244,22 +242,6 @@ public sealed record StatusAck : ManagerMessage
     [Key(0)] public ulong Number { get; init; }
 }
 
-[MessagePackObject]
-public sealed record LogRequest : ManagerMessage
-{
-    [Key(0)] public required string RequestId { get; init; }
-
-    [Key(1)] public ImmutableArray<TaskId> Tasks { get; init; } = [];
-
-    [Key(2)] public LogOptions Options { get; init; } = new();
-}
-
-[MessagePackObject]
-public sealed record LogCancel : ManagerMessage
-{
-    [Key(0)] public required string RequestId { get; init; }
-}
-
 /// <summary>The node was removed from the cluster: stop every task, forget the cluster.</summary>
 [MessagePackObject]
 public sealed record NodeRemoved : ManagerMessage;
@@ -279,9 +261,7 @@ public sealed record LogOptions
     /// <summary>Last lines of each task; -1 = all.</summary>
     [Key(4)] public int Tail { get; init; } = -1;
 
-    /// <summary>Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>.
-    /// Agents of version 0.1 ignore this and send the log, so the caller must also request zero log lines.</summary>
-    [Key(5)] public bool SendsUsage { get; init; }
+    // Key 5 is reserved.
 
     /// <summary>The init container or sidecar whose log to send. For a task without such a container, the agent sends
     /// the main container's log, so the manager must omit the tasks for which that would be the wrong log.</summary>

@@ -8,10 +8,10 @@ public sealed class NodeStreamException(string message) : Exception(message)
         {
             DialBackOutcome.NodeDown or DialBackOutcome.NoSession => "its node is not available",
             DialBackOutcome.Sent => "its node is not responding, or cannot reach this manager's cluster port",
-            DialBackOutcome.Unsupported => "its node or the leader runs an older version of swarmnet",
+            DialBackOutcome.Unsupported => "its node runs an outdated version of swarmnet: upgrade the node",
             _ => "the cluster has no leader; retry in a moment",
         }) => IsUnsupported = outcome == DialBackOutcome.Unsupported;
 
-    /// <summary>The agent or leader runs version 0.2 or earlier, so the caller may use the session instead.</summary>
+    /// <summary>The node is outdated, so a retry cannot succeed.</summary>
     public bool IsUnsupported { get; }
 }

@@ -21,7 +21,6 @@ internal static class Proposals
     public static Task<Applied> ProposeAsync(
         this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
     {
-        ClusterFormat.RequireKinds(manager, changes);
         var transaction = Transaction.Of(changes) with { At = manager.Time.GetUtcNow() };
         // A dry run must not appear in the metrics and traces of commits.
         return manager.IsDryRun

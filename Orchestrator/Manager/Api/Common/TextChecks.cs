@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Api.Common;
 /// <summary>Validates strings. On Linux, a NUL byte terminates arguments, paths and environment values.</summary>
 internal static class TextChecks
 {
-    /// <param name="before">the stored labels; values that version 0.1 accepted must not block other changes</param>
+    /// <param name="before">the stored labels; invalid values among them must not block other changes</param>
     public static void Labels(
         string field, IReadOnlyDictionary<string, string> labels, IReadOnlyDictionary<string, string>? before = null)
     {

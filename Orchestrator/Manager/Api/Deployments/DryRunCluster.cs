@@ -1,6 +1,6 @@
 using Orchestrator.Control;
 using Orchestrator.Core.Serialization;
-using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Api.Deployments;
@@ -18,7 +18,7 @@ internal sealed class DryRunCluster : IProposer
         Manager = real with
         {
             Store = _store, IsDryRun = true, IsSubmission = isSubmission, Audit = null,
-            Proposer = new FormatGuard(_store, this), // rejects writes that an older manager could not read
+            Proposer = new FormatGuard(_store, this),
             QuotaWrites = new(StringComparer.Ordinal), // separate quota locks, so that real writes do not wait
         };
     }

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Api.Http;
 
@@ -17,12 +18,34 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
     {
         if (context.Manager is { } manager && NeedsFreshState(http))
             await RunBarrierAsync(manager, http.RequestAborted);
+        if (context.Manager is { } current && !MigrationBarrier.IsOpen(current.Store.Current) && UsesState(http))
+            await AwaitMigrationAsync(http, current);
         await next(http);
     }
 
+    /// <summary>Waits for a migration that is about to happen. While one is held back, only reads are served.</summary>
+    private static async Task AwaitMigrationAsync(HttpContext http, ManagerContext manager)
+    {
+        if (MigrationBarrier.DescribeWait(manager.Group.Status, manager.Store.Current) is null)
+        {
+            using var deadline = new Deadline(BarrierTimeout, manager.Time, http.RequestAborted);
+            await MigrationBarrier.WaitAsync(manager.Store, deadline.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        var state = manager.Store.Current;
+        if (MigrationBarrier.IsOpen(state) || IsRead(http))
+            return;
+        var reason = MigrationBarrier.DescribeWait(manager.Group.Status, state)
+            ?? "the leader is migrating the state: try again in a moment";
+        throw ApiException.Unavailable($"nothing was changed: {reason}", ErrorCodes.UpgradeRequired);
+    }
+
+    private static bool UsesState(HttpContext http) =>
+        http.GetEndpoint()?.Metadata.GetMetadata<SkipsReadBarrier>() is null;
+
     private static bool NeedsFreshState(HttpContext http) =>
-        http.GetEndpoint()?.Metadata.GetMetadata<SkipsReadBarrier>() is null && !AllowsStale(http)
-        && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication already ran the barrier
+        UsesState(http) && !AllowsStale(http) && !IsAboutThisHost(http)
+        && !http.IsFromUser(); // authentication already ran the barrier
 
     /// <summary>Tools that watch this host's containers through a task's socket must work without a quorum.</summary>
     private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Daemon

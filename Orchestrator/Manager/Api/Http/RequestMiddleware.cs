@@ -88,6 +88,8 @@ internal sealed partial class RequestMiddleware(
         ProposalException { Failure: ProposalFailure.NoLeader } => new(
             StatusCodes.Status500InternalServerError, $"{NodeRoleErrors.NoLeader} ({error.Message})",
             ErrorCodes.NoLeader),
+        ProposalException { Failure: ProposalFailure.TooNew } =>
+            ApiException.Unavailable(error.Message, ErrorCodes.UpgradeRequired),
         ProposalException => ApiException.Unavailable(error.Message),
         OperationCanceledException => ApiException.Unavailable("the daemon is stopping: try again"),
         _ => null,

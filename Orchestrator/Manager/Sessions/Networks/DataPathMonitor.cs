@@ -31,8 +31,6 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
     internal async Task CheckAsync(CancellationToken ct)
     {
         var state = context.Store.Current;
-        if (state.Format < Formats.Volumes)
-            return; // managers before version 0.3 cannot store the result
         var down = state.Nodes.Values.Where(node => IsProbed(state, node)).ToArray();
         if (down.Length == 0)
             return;

@@ -14,8 +14,8 @@ internal enum DomainCutoverPhase
 }
 
 /// <summary>Avoids downtime while a gateway domain moves between two services of a stack in several steps. Docker's
-/// client and clients before version 0.5 need several API calls for that, and a deployment may have to remove the old
-/// owner first. Deployments that move a domain in one step use <see cref="RouteCutovers"/> instead.</summary>
+/// client needs several API calls for that, and a deployment may have to remove the old owner first. Deployments that
+/// move a domain in one step use <see cref="RouteCutovers"/> instead.</summary>
 /// <remarks>For example, one call removes a.test from the service "old", which then awaits an owner and keeps serving.
 /// The next call creates the service "new" with a.test. That ends the cutover of "old", and "new" awaits its task.
 /// This record is the phase of one service. A route's owner is the service whose spec has it.</remarks>

@@ -55,15 +55,6 @@ internal static class NetworkDiff
         };
     }
 
-    /// <summary>Version 0.2 has no proxy, and would store the private keys and passwords unencrypted.</summary>
-    public static NetworkUpdate WithoutGateway(NetworkUpdate update) => update with
-    {
-        Services = [.. update.Services.Select(item => item.Http is null ? item : item with { Http = null })],
-        Proxy = null,
-        Certificates = [],
-        RemovedCertificates = [],
-    };
-
     /// <summary>Includes the services on networks that the node has joined or left.</summary>
     private static IEnumerable<MapChange<ServiceRoutes>> ChangedServices(RouteView sent, RouteView now)
     {

@@ -30,15 +30,13 @@ internal sealed class SessionNetworks
     }
 
     /// <returns>the next update; null if there is nothing to send</returns>
-    public NetworkUpdate? Next(RouteTable table, Node self, bool hasGateway = true)
+    public NetworkUpdate? Next(RouteTable table, Node self)
     {
         lock (_gate)
         {
             var next = new RouteView(table.Routes, table.NetworksFor(self.Id));
             var isFirst = _number == 0;
             var update = GatewayFilter.For(self.Id, _view, next);
-            if (!hasGateway)
-                update = NetworkDiff.WithoutGateway(update);
             var mustSend = isFirst || !update.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
             (_view, _comparedVersion) = (next, table.Version);
             if (mustSend)

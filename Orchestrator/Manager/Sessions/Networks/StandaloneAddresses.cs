@@ -98,8 +98,6 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     {
         if (names.IsEmpty || names.SequenceEqual(container.Names))
             return true;
-        if (state.Format < Formats.Volumes)
-            throw new RejectedException(409, "a manager runs an older version of swarmnet: upgrade it");
         if (names.Length > MaxNames || names.Any(string.IsNullOrEmpty))
             throw new RejectedException(400, $"a container may have up to {MaxNames} non-empty names");
         var named = Change.Update(container with { Names = names });

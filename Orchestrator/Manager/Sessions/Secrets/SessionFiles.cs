@@ -17,8 +17,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     private TaskMap? _tasks;
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
-    /// <param name="hasDrivers">the agent supports secret drivers; version 0.2 would see an empty secret</param>
-    public ImmutableArray<SecretOrConfigSet> Next(StateSnapshot state, NodeId node, bool hasDrivers = false)
+    public ImmutableArray<SecretOrConfigSet> Next(StateSnapshot state, NodeId node)
     {
         var tasks = state.TasksOn(node);
         if (ReferenceEquals(tasks, _tasks) || (_known.IsEmpty && state.Secrets.IsEmpty && state.Configs.IsEmpty))
@@ -26,8 +25,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         _tasks = tasks;
         var needed = tasks.Values.Where(task => task.Status.State.HoldsResources())
             .Select(state.SpecOf).Where(spec => spec.Template.UsesFiles())
-            .SelectMany(spec => ServiceFiles.Of(state, spec))
-            .Where(file => hasDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
+            .SelectMany(spec => ServiceFiles.Of(state, spec)).DistinctBy(file => file.Id).ToList();
         var removed = _known.Except(needed.Select(file => file.Id));
         var missing = needed.Where(file => !_known.Contains(file.Id)).ToList();
         _known = [.. needed.Select(file => file.Id)];

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Orchestrator.Core.Serialization;
 
-namespace Orchestrator.Manager.Sessions.Logs;
+namespace Orchestrator.Manager.Streams;
 
 /// <summary>Merges the logs of several nodes by time.</summary>
 internal static class LogMerge

@@ -1,34 +1,35 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 
-namespace Orchestrator.Tests.Unit.Clustering;
+namespace Orchestrator.Tests.Unit.Upgrades;
 
-/// <summary>When the cluster's level rises, and how far.</summary>
+/// <summary>When the cluster's log format rises, and how far.</summary>
 public sealed class FormatUpgradeTests
 {
     /// <param name="others">the log format of each other manager; 0: no inbound connection; prefix -: this manager's
     /// messages do not reach it</param>
-    [TestCase(5, "", 4, 5, Description = "a manager alone")]
-    [TestCase(5, "5 5", 4, 5)]
-    [TestCase(5, "5 4", 4, null)]
-    [TestCase(5, "5 0", 4, null)]
-    [TestCase(5, "5 -5", 4, null)]
-    [TestCase(5, "5 5", 5, null)]
-    [TestCase(4, "5 5", 4, null, Description = "the leader itself is the older one")]
-    [TestCase(7, "6 9", 4, 6, Description = "as far as all know")]
-    [TestCase(7, "6 9", 6, null)]
+    [TestCase(19, "", 4, 19, Description = "a manager alone")]
+    [TestCase(19, "19 19", 4, 19)]
+    [TestCase(19, "19 4", 4, null)]
+    [TestCase(19, "19 18", 9, null, Description = "no migration stops halfway")]
+    [TestCase(19, "19 0", 4, null)]
+    [TestCase(19, "19 -19", 4, null)]
+    [TestCase(19, "19 19", 19, null)]
+    [TestCase(19, "20 20", 19, null, Description = "the leader itself is the older one")]
+    [TestCase(21, "20 23", 4, 20, Description = "as far as all know")]
+    [TestCase(21, "20 23", 20, null)]
     public void The_cluster_format_is_the_newest_common_format(int own, string others, int format, int? expected) =>
         Assert.That(FormatUpgrade.Next(Status(own, others), State(format, "n1")), Is.EqualTo(expected));
 
     [Test]
-    public void A_cluster_that_is_still_being_created_keeps_its_level() =>
-        Assert.That(FormatUpgrade.Next(Status(5, ""), State(4, "a former manager")), Is.Null);
+    public void A_cluster_that_is_still_being_created_keeps_its_format() =>
+        Assert.That(FormatUpgrade.Next(Status(19, ""), State(4, "a former manager")), Is.Null);
 
     [Test]
-    public void A_member_without_a_peer_status_blocks_a_level_change() =>
-        Assert.That(FormatUpgrade.Next(Status(5, "5") with { Peers = [] }, State(4, "n1")), Is.Null);
+    public void A_member_without_a_peer_status_blocks_a_format_change() =>
+        Assert.That(FormatUpgrade.Next(Status(19, "19") with { Peers = [] }, State(4, "n1")), Is.Null);
 
     private static MemberStatus Status(int own, string others)
     {

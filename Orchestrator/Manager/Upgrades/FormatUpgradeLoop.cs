@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Upgrades;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 
-namespace Orchestrator.Manager.Clustering;
+namespace Orchestrator.Manager.Upgrades;
 
-/// <summary>Raises the cluster's format version ("level" in messages) once all managers are upgraded.</summary>
+/// <summary>Raises the cluster's log format once all managers are upgraded, and migrates the state.</summary>
 /// <param name="node">is the leader while the loop runs, which is for one term</param>
 /// <param name="proposer">valid only during that term; accepts every format</param>
 /// <param name="migrate">creates the transaction that migrates a state to a format</param>
@@ -16,7 +17,7 @@ internal sealed partial class FormatUpgradeLoop(
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
     public Task RunAsync(CancellationToken ct) =>
-        new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RaiseAsync, ct);
+        new WatchLoop("log format", store, node.Time, logger).RunAsync(RaiseAsync, ct);
 
     private async Task<Requeue> RaiseAsync(CancellationToken ct)
     {
@@ -32,9 +33,9 @@ internal sealed partial class FormatUpgradeLoop(
     }
 
     [LoggerMessage(LogLevel.Information,
-        "All managers support level {Level}: the cluster now uses that level, and older versions of "
-        + "swarmnet can no longer be managers")]
-    private partial void LogRaised(int level);
+        "All managers support log format {Format}: the cluster now uses it, and older versions of swarmnet can no "
+        + "longer be managers")]
+    private partial void LogRaised(int format);
 }
 
 /// <summary>Finds the highest format that all managers can read. An unreachable one may run any version.</summary>
@@ -48,7 +49,7 @@ internal static class FormatUpgrade
         var exists = status.Membership.Find(status.Self) is { } self && state.Node(new NodeId(self.Node)) is not null;
         var supported = status.Membership.Members.Where(member => member.Id != status.Self)
             .Select(member => FormatOf(member, status)).Append(status.Format).Min();
-        return exists && supported > state.Format ? supported : null;
+        return exists && supported > state.Format && supported >= UpgradeGate.OldestWritableFormat ? supported : null;
     }
 
     private static int FormatOf(Member member, MemberStatus status) =>

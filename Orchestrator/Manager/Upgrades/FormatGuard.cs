@@ -1,10 +1,9 @@
 using MessagePack;
 
-namespace Orchestrator.Manager.Clustering;
+namespace Orchestrator.Manager.Upgrades;
 
-/// <summary>Rejects proposals above the format version ("level" in messages) that all managers can read.</summary>
-/// <remarks>A second check after the callers' own: an older manager would stop at such an entry, and the cluster could
-/// lose its quorum.</remarks>
+/// <summary>Rejects proposals above the log format that all managers can read. An older manager would stop at such an
+/// entry. Behind the <see cref="MigrationBarrier"/>, this is every proposal.</summary>
 internal sealed class FormatGuard(StateStore store, IProposer proposer) : IProposer
 {
     /// <exception cref="ProposalException">also when an older manager could not read the command</exception>
@@ -13,8 +12,8 @@ internal sealed class FormatGuard(StateStore store, IProposer proposer) : IPropo
         var enabled = store.Current.Format;
         if (enabled < Transaction.CurrentFormat && FormatOf(command) > enabled)
             throw new ProposalException(ProposalFailure.TooNew,
-                $"this change requires cluster level {FormatOf(command)}, but the level stays {enabled} while a "
-                + "manager runs an older version of swarmnet: upgrade all managers first");
+                $"this change requires log format {FormatOf(command)}, but the cluster stays at format {enabled} until "
+                + "all managers are upgraded and reachable: upgrade the managers first");
         return proposer.ProposeAsync(command, ct);
     }
 

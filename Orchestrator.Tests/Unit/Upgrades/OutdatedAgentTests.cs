@@ -1,0 +1,53 @@
+using Orchestrator.Core.Upgrades;
+using Orchestrator.Manager.Upgrades;
+using Orchestrator.Tests.Support.Sessions;
+
+namespace Orchestrator.Tests.Unit.Upgrades;
+
+[CancelAfter(120_000)]
+internal sealed class OutdatedAgentTests
+{
+    [TestCase("0.1.0", true), TestCase("0.5.0", true), TestCase("0.5.9-rc.1", true), TestCase("0.5.0+abc", true)]
+    [TestCase("0.6.0", false), TestCase("0.7.0", false), TestCase("0.10.0", false), TestCase("1.0.0", false)]
+    [TestCase("", false, Description = "the node has not connected yet")]
+    public void Only_releases_before_the_previous_one_are_outdated(string version, bool isOutdated) =>
+        Assert.That(UpgradeGate.IsOutdated(version), Is.EqualTo(isOutdated));
+
+    [TestCase("0.2.0", TaskState.Shutdown, false), TestCase("0.6.0", TaskState.Running, true)]
+    public async Task An_outdated_agent_keeps_its_session_and_running_tasks_and_starts_no_other(
+        string version, TaskState ofNewTask, bool isAvailable, CancellationToken ct)
+    {
+        await using var manager = await ManagerUnderTest.StartAsync();
+        using var node = manager.AddNode();
+        var service = manager.AddService();
+        var (running, assigned) = (manager.AddTask(service, node.NodeId, TaskState.Running), manager.AddTask(service, node.NodeId));
+        await using var agent = await ScriptedAgent.OpenAsync(manager, node, ct);
+
+        await agent.SayAsync(Hello(version), ct);
+
+        var desired = (await agent.ReceiveAsync<AssignmentSet>(ct)).Put.ToDictionary(task => task.TaskId, task => task.Desired);
+        Assert.That((desired[running.Id], desired[assigned.Id]), Is.EqualTo((TaskState.Running, ofNewTask)));
+        var stored = manager.State.Node(node.NodeId)!;
+        Assert.That((stored.IsReady, stored.IsAvailable), Is.EqualTo((true, isAvailable)));
+    }
+
+    [TestCase("0.2.0", false), TestCase("0.3.0", true), TestCase("0.6.0", true)]
+    public void An_agent_gets_only_the_message_types_that_it_can_parse(string version, bool isSent)
+    {
+        foreach (var message in new ManagerMessage[] { new TaskTokenSet(), new PluginSet() })
+            Assert.That(OutdatedAgents.Adapt(message, Hello(version)), isSent ? Is.SameAs(message) : Is.Null);
+    }
+
+    [TestCase("0.2.0", 1), TestCase("0.3.0", 2)]
+    public void An_agent_without_secret_drivers_gets_no_empty_secret(string version, int files)
+    {
+        var set = new SecretOrConfigSet { Put = [new() { Id = new FileId("a") }, new() { Id = new FileId("b"), Driver = "vault" }] };
+        var sent = (SecretOrConfigSet)OutdatedAgents.Adapt(set, Hello(version))!;
+        Assert.That(sent.Put, Is.EqualTo(set.Put.Take(files)));
+    }
+
+    internal static AgentHello Hello(string version) => new()
+    {
+        Description = new NodeDescription { Hostname = "host", DaemonVersion = version }, SupportsStreams = version != "0.2.0",
+    };
+}
