@@ -1,13 +1,21 @@
 using System.Collections.Specialized;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using System.Web;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using static Microsoft.Extensions.Options.Options;
 
 namespace Orchestrator.Client.Contexts;
 
 /// <summary>Receives the browser's redirect from an identity provider on a loopback port (RFC 8252).</summary>
-internal sealed class RedirectListener : IDisposable
+/// <remarks>Kestrel runs without a host, which would handle signals and read settings.</remarks>
+internal sealed class RedirectListener : IHttpApplication<HttpContext>, IAsyncDisposable
 {
     private const string Route = "/callback";
     private const int MaxRequestBytes = 64 * 1024;
@@ -15,76 +23,75 @@ internal sealed class RedirectListener : IDisposable
     /// <summary>Browsers open spare connections, and send nothing on them.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly TcpListener _listener;
+    private readonly TaskCompletionSource<NameValueCollection> _query =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private readonly KestrelServer _server;
+    private volatile string? _state;
+
+    private RedirectListener(int port)
+    {
+        var options = new KestrelServerOptions { AddServerHeader = false };
+        options.Limits.MaxRequestLineSize = options.Limits.MaxRequestHeadersTotalSize = MaxRequestBytes;
+        options.Limits.KeepAliveTimeout = options.Limits.RequestHeadersTimeout = RequestTimeout;
+        options.Limits.MaxRequestBodySize = 0;
+        options.Listen(IPAddress.Loopback, port);
+        var logs = NullLoggerFactory.Instance;
+        _server = new(Create(options), new SocketTransportFactory(Create(new SocketTransportOptions()), logs), logs);
+    }
+
+    public string Url => _server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.Single() + Route;
 
     /// <param name="port">0 for any free one</param>
-    public RedirectListener(int port)
+    public static async Task<RedirectListener> StartAsync(int port, CancellationToken ct)
     {
-        _listener = new TcpListener(IPAddress.Loopback, port);
+        var listener = new RedirectListener(port);
         try
         {
-            _listener.Start();
+            await listener._server.StartAsync(listener, ct); // disposes the server if it fails
+            return listener;
         }
-        catch (SocketException e)
+        catch (Exception e) when (e is IOException or SocketException)
         {
-            _listener.Dispose();
             throw new CliException(
-                ExitCode.Failed, $"cannot listen on 127.0.0.1:{port}: {e.Message}", null,
+                ExitCode.Failed, $"cannot listen on 127.0.0.1:{port}: {e.GetBaseException().Message}", null,
                 "Use another --port, or --device.");
         }
     }
 
-    public string Url => $"http://{_listener.LocalEndpoint}{Route}";
-
+    /// <summary>Call it before the browser opens: earlier requests are refused.</summary>
     /// <returns>the query of the first request that has this state; any local program can send others</returns>
-    public async Task<NameValueCollection> ReceiveAsync(string state, TimeProvider clock, CancellationToken ct)
+    public Task<NameValueCollection> ReceiveAsync(string state, CancellationToken ct)
     {
-        while (true)
-        {
-            using var connection = await _listener.AcceptTcpClientAsync(ct);
-            using var deadline = new Deadline(RequestTimeout, clock, ct);
-            NameValueCollection? query = null;
-            try
-            {
-                var stream = connection.GetStream();
-                query = CallbackQuery(await ReadHeadAsync(stream, deadline.Token), state);
-                await stream.WriteAsync(query is null
-                    ? Response("404 Not Found", "This is not the login that swarmnet is waiting for.")
-                    : Response("200 OK", "You can close this tab and return to the terminal."), deadline.Token);
-            }
-            catch (Exception e) when (e is IOException or OperationCanceledException)
-            {
-                ct.ThrowIfCancellationRequested();
-            }
-            if (query is not null)
-                return query;
-        }
+        _state = state;
+        return _query.Task.WaitAsync(ct);
     }
 
-    public void Dispose() => _listener.Dispose();
-
-    private static NameValueCollection? CallbackQuery(string head, string state)
+    /// <summary>Lets the response reach the browser first.</summary>
+    public async ValueTask DisposeAsync()
     {
-        if (head.Split(' ', 3) is not ["GET", var target, _] || target.Split('?', 2) is not [Route, var text])
-            return null;
-        var query = HttpUtility.ParseQueryString(text);
-        return query["state"] == state ? query : null;
+        using var deadline = new CancellationTokenSource(RequestTimeout);
+        await _server.StopAsync(deadline.Token);
+        _server.Dispose();
     }
 
-    private static async Task<string> ReadHeadAsync(Stream stream, CancellationToken ct)
+    public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
+
+    public Task ProcessRequestAsync(HttpContext context)
     {
-        var (buffer, length) = (new byte[MaxRequestBytes], 0);
-        while (length < buffer.Length && buffer.AsSpan(0, length).IndexOf("\r\n\r\n"u8) < 0)
-        {
-            var count = await stream.ReadAsync(buffer.AsMemory(length), ct);
-            if (count <= 0)
-                break;
-            length += count;
-        }
-        return Encoding.ASCII.GetString(buffer, 0, length);
+        var query = HttpUtility.ParseQueryString(context.Request.QueryString.Value ?? "");
+        var isLogin = context.Request is { Method: "GET", Path.Value: Route }
+            && query["state"] is { } state && state == _state && _query.TrySetResult(query);
+        var response = context.Response;
+        response.StatusCode = isLogin ? StatusCodes.Status200OK : StatusCodes.Status404NotFound;
+        (response.ContentType, response.Headers.CacheControl) = ("text/plain", "no-store");
+        response.Headers.Connection = "close";
+        return response.WriteAsync(isLogin
+            ? "You can close this tab and return to the terminal."
+            : "This is not the login that swarmnet is waiting for.");
     }
 
-    private static byte[] Response(string status, string text) => Encoding.ASCII.GetBytes(
-        $"HTTP/1.1 {status}\r\nContent-Type: text/plain\r\nContent-Length: {text.Length}\r\n"
-        + $"Cache-Control: no-store\r\nConnection: close\r\n\r\n{text}");
+    public void DisposeContext(HttpContext context, Exception? exception)
+    {
+    }
 }

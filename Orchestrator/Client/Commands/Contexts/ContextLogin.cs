@@ -92,13 +92,15 @@ internal static class ContextLogin
     private static async Task<SignInResultDto> WithBrowserAsync(
         Invocation cli, SignInClient client, string provider, CancellationToken ct)
     {
-        using var listener = new RedirectListener((int?)cli.Parse("--port", PublishSyntax.ParsePort) ?? 0);
+        var port = (int?)cli.Parse("--port", PublishSyntax.ParsePort) ?? 0;
+        await using var listener = await RedirectListener.StartAsync(port, ct);
         var start = await client.StartAsync(provider, listener.Url, ct);
+        var redirect = listener.ReceiveAsync(start.State ?? "", ct);
         cli.Error.WriteLine(cli.Context.OpenInBrowser(start.Url)
             ? "Continue in the browser. If none opens, use this URL:"
             : "Open this URL in a browser on this host, or run the command with --device:");
         cli.Error.WriteLine(start.Url);
-        var query = await listener.ReceiveAsync(start.State ?? "", cli.Context.Clock, ct);
+        var query = await redirect;
         if (query["code"] is not { } code)
             throw new CliException(ExitCode.Failed, TaskAccessCommands.Printable(
                 $"identity provider {provider} refused the login: {query["error"]} {query["error_description"]}"));
