@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text;
-using Orchestrator.Manager.Api.Http;
+using DotNext.Buffers;
 using Orchestrator.Manager.Api.Metrics;
 using static Orchestrator.Core.Primitives.Instruments;
 
@@ -80,8 +80,8 @@ public sealed class MetricTextTests
 
     private static string Written(Action<MetricText> write)
     {
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         write(new MetricText(buffer));
-        return Encoding.UTF8.GetString(buffer.Written.Span);
+        return Encoding.UTF8.GetString(buffer.WrittenMemory.Span);
     }
 }

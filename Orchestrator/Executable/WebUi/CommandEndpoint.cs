@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using DotNext.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -79,9 +80,9 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
             await Respond.BeginAsync(http, Respond.JsonType);
             await foreach (var chunk in output.Reader.ReadAllAsync(stop.Token))
             {
-                using var buffer = new PooledBuffer();
+                using var buffer = new PoolingArrayBufferWriter<byte>();
                 Respond.Write(buffer, chunk, WireJson.Default.CommandOutputDto);
-                await http.Response.BodyWriter.WriteAsync(buffer.Written, stop.Token);
+                await http.Response.BodyWriter.WriteAsync(buffer.WrittenMemory, stop.Token);
             }
         }
         finally

@@ -1,3 +1,5 @@
+using System.Buffers;
+using DotNext.Buffers;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Events;
@@ -15,15 +17,15 @@ internal sealed class EventWriter(HttpContext http) : IDisposable
         _begun.SetResult();
     }
 
-    public async Task WriteAsync(Action<PooledBuffer> write, CancellationToken ct)
+    public async Task WriteAsync(Action<IBufferWriter<byte>> write, CancellationToken ct)
     {
         await _begun.Task.WaitAsync(ct);
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         write(buffer);
-        if (buffer.Written.IsEmpty)
+        if (buffer.WrittenMemory.IsEmpty)
             return;
         using var permit = await _writeLock.AcquireAsync(ct);
-        await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
+        await http.Response.BodyWriter.WriteAsync(buffer.WrittenMemory, http.RequestAborted);
     }
 
     public void Dispose() => _writeLock.Dispose();

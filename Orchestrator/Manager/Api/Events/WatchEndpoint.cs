@@ -1,4 +1,5 @@
 using System.Buffers;
+using DotNext.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
@@ -64,11 +65,11 @@ internal sealed class WatchEndpoint(ApiContext context)
 
     private static async Task SendAsync(HttpContext http, WatchDto message, TimeProvider time)
     {
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         buffer.Write("data: "u8);
         Respond.Write(buffer, message, WireJson.Default.WatchDto);
         buffer.Write("\n"u8);
-        await WriteAsync(http, buffer.Written, time);
+        await WriteAsync(http, buffer.WrittenMemory, time);
     }
 
     private static async Task WriteAsync(HttpContext http, ReadOnlyMemory<byte> bytes, TimeProvider time)

@@ -1,6 +1,8 @@
+using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using DotNext.Buffers;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
@@ -24,9 +26,9 @@ internal static class Respond
 
     public static async Task JsonAsync<T>(HttpContext http, int status, T value, JsonTypeInfo<T> type)
     {
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         Write(buffer, value, type);
-        await BytesAsync(http, status, buffer.Written);
+        await BytesAsync(http, status, buffer.WrittenMemory);
     }
 
     /// <param name="body">may be reused once this completes</param>
@@ -50,7 +52,7 @@ internal static class Respond
         await http.Response.BodyWriter.FlushAsync(http.RequestAborted);
     }
 
-    public static void Write<T>(PooledBuffer buffer, T value, JsonTypeInfo<T> type)
+    public static void Write<T>(IBufferWriter<byte> buffer, T value, JsonTypeInfo<T> type)
     {
         using (var json = new Utf8JsonWriter(buffer, WriterOptions))
             JsonSerializer.Serialize(json, value, type);

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
-using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Logs;
 
@@ -18,7 +17,7 @@ internal static class LogFrame
     /// <summary>Nine fractional digits, of which .NET timestamps provide seven.</summary>
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'00Z '";
 
-    public static void Write(PooledBuffer output, LogLine line, ServiceTask? task, LogFrameFormat format)
+    public static void Write(IBufferWriter<byte> output, LogLine line, ServiceTask? task, LogFrameFormat format)
     {
         var prefix = Encoding.UTF8.GetBytes(Prefix(line, task, format));
         if (format.Framed)
@@ -28,7 +27,7 @@ internal static class LogFrame
     }
 
     /// <summary>Writes an error frame, which makes the client exit with this message.</summary>
-    public static void WriteError(PooledBuffer output, string message)
+    public static void WriteError(IBufferWriter<byte> output, string message)
     {
         var text = Encoding.UTF8.GetBytes(message);
         Header(output, LogStream.System, text.Length);
@@ -48,7 +47,7 @@ internal static class LogFrame
             : time;
     }
 
-    private static void Header(PooledBuffer output, LogStream stream, int length)
+    private static void Header(IBufferWriter<byte> output, LogStream stream, int length)
     {
         var header = output.GetSpan(HeaderSize);
         header[0] = (byte)stream;

@@ -1,4 +1,5 @@
 using System.Text;
+using DotNext.Buffers;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Tasks;
 
@@ -20,7 +21,7 @@ internal sealed class LogResponse(
     {
         var typed = (http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest) >= ApiVersions.TypedLogs;
         await Respond.BeginAsync(http, format.Framed && typed ? FramedType : RawType);
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         await using var source = (format.Framed ? LongLines.JoinAsync(lines, ct) : lines).GetAsyncEnumerator(ct);
         while (await NextAsync(source, buffer, ct))
             if (search?.Matches(source.Current) != false)
@@ -31,10 +32,11 @@ internal sealed class LogResponse(
         await FlushAsync(buffer, ct);
     }
 
-    private async ValueTask<bool> NextAsync(IAsyncEnumerator<LogLine> source, PooledBuffer buffer, CancellationToken ct)
+    private async ValueTask<bool> NextAsync(
+        IAsyncEnumerator<LogLine> source, BufferWriter<byte> buffer, CancellationToken ct)
     {
         var next = source.MoveNextAsync().AsTask();
-        if (next.IsCompleted && buffer.Written.Length < BatchBytes)
+        if (next.IsCompleted && buffer.WrittenMemory.Length < BatchBytes)
             return await next;
         try
         {
@@ -50,7 +52,7 @@ internal sealed class LogResponse(
     }
 
     /// <summary>An error frame makes the client exit, so errors come last. When following, they go to stderr.</summary>
-    private void Write(PooledBuffer buffer, LogLine line)
+    private void Write(BufferWriter<byte> buffer, LogLine line)
     {
         var state = store.Current;
         var task = state.Task(line.TaskId);
@@ -73,11 +75,11 @@ internal sealed class LogResponse(
             : state.NameOf(task);
     }
 
-    private async Task FlushAsync(PooledBuffer buffer, CancellationToken ct)
+    private async Task FlushAsync(BufferWriter<byte> buffer, CancellationToken ct)
     {
-        if (buffer.Written.IsEmpty)
+        if (buffer.WrittenMemory.IsEmpty)
             return;
-        await http.Response.BodyWriter.WriteAsync(buffer.Written, ct);
-        buffer.Clear();
+        await http.Response.BodyWriter.WriteAsync(buffer.WrittenMemory, ct);
+        buffer.Clear(reuseBuffer: true);
     }
 }

@@ -1,8 +1,8 @@
 using System.Text.Json;
+using DotNext.Buffers;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Plugins;
-using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
@@ -26,9 +26,9 @@ internal sealed class MetricSink(ApiContext context, IPlugins plugins, string ho
         using var timer = new PeriodicTimer(Interval, context.Time);
         do
         {
-            using var text = new PooledBuffer();
+            using var text = new PoolingArrayBufferWriter<byte>();
             await context.Metrics.WriteAsync(text, ct);
-            await sink.TrySendAsync(BodyOf(text.Written), ct);
+            await sink.TrySendAsync(BodyOf(text.WrittenMemory), ct);
         }
         while (await timer.WaitForNextTickAsync(ct));
     }
@@ -36,7 +36,7 @@ internal sealed class MetricSink(ApiContext context, IPlugins plugins, string ho
     /// <summary>Not pooled: a request that has timed out may still be reading it.</summary>
     private byte[] BodyOf(ReadOnlyMemory<byte> metrics)
     {
-        using var body = new PooledBuffer();
+        using var body = new PoolingArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))
         {
             json.WriteStartObject();
@@ -46,6 +46,6 @@ internal sealed class MetricSink(ApiContext context, IPlugins plugins, string ho
             json.WriteString("metrics", metrics.Span);
             json.WriteEndObject();
         }
-        return body.Written.ToArray();
+        return body.WrittenMemory.ToArray();
     }
 }

@@ -2,12 +2,11 @@ using System.Buffers;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text;
-using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
 /// <summary>Writes instrument values in the Prometheus text format, version 0.0.4.</summary>
-internal sealed class MetricText(PooledBuffer buffer)
+internal sealed class MetricText(IBufferWriter<byte> buffer)
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 

@@ -1,3 +1,4 @@
+using DotNext.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
@@ -13,8 +14,8 @@ internal sealed class MetricsEndpoint(ApiContext context)
 
     private async Task WriteAsync(HttpContext http)
     {
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         await context.Metrics.WriteAsync(buffer, http.RequestAborted);
-        await Respond.BytesAsync(http, StatusCodes.Status200OK, buffer.Written, MetricText.ContentType);
+        await Respond.BytesAsync(http, StatusCodes.Status200OK, buffer.WrittenMemory, MetricText.ContentType);
     }
 }

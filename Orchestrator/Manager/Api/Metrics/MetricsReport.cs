@@ -1,6 +1,6 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
@@ -35,7 +35,7 @@ internal sealed class MetricsReport : IDisposable
     /// <summary>Samples the tasks and the proxies; the instruments report the last sample.</summary>
     public Task SampleAsync(CancellationToken ct) => Task.WhenAll(_tasks.SampleAsync(ct), _traffic.SampleAsync(ct));
 
-    public async Task WriteAsync(PooledBuffer buffer, CancellationToken ct)
+    public async Task WriteAsync(IBufferWriter<byte> buffer, CancellationToken ct)
     {
         await SampleAsync(ct);
         var text = new MetricText(buffer);

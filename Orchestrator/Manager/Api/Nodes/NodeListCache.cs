@@ -1,3 +1,4 @@
+using DotNext.Buffers;
 using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Http;
@@ -17,9 +18,9 @@ internal sealed class NodeListCache
             && ReferenceEquals(cached.Trust, trust) && cached.Group.IsSameAs(group))
             return cached.Body;
         IReadOnlyList<NodeDto> list = [.. state.Nodes.Values.Select(new NodeMapper(trust, group).ToDto)];
-        using var buffer = new PooledBuffer();
+        using var buffer = new PoolingArrayBufferWriter<byte>();
         Respond.Write(buffer, list, WireJson.Default.IReadOnlyListNodeDto);
-        var body = buffer.Written.ToArray();
+        var body = buffer.WrittenMemory.ToArray();
         _last = new CachedList(state.Nodes, trust, group, body);
         return body;
     }

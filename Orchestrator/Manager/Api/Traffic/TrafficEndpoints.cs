@@ -1,4 +1,5 @@
 using System.Globalization;
+using DotNext.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
@@ -35,10 +36,10 @@ internal sealed class TrafficEndpoints(ApiContext context)
         await Respond.BeginAsync(http, "application/x-ndjson");
         await log.RunAsync(async lines =>
         {
-            using var buffer = new PooledBuffer();
+            using var buffer = new PoolingArrayBufferWriter<byte>();
             foreach (var line in lines)
                 Respond.Write(buffer, line, TrafficJson.Wire.AccessLogLineDto);
-            await http.Response.BodyWriter.WriteAsync(buffer.Written, ct);
+            await http.Response.BodyWriter.WriteAsync(buffer.WrittenMemory, ct);
         }, ct);
     });
 
