@@ -177,6 +177,20 @@ internal sealed class PageTests
             log => log == "open sesame");
     }
 
+    [TestCase("latin1")]
+    [TestCase("utf-16")]
+    [Category("Long")]
+    public async Task A_dropped_compose_file_in_an_unknown_encoding_is_refused(string encoding)
+    {
+        var file = Path.Combine(_daemon.Scratch, "compose.yml");
+        await File.WriteAllBytesAsync(file, System.Text.Encoding.GetEncoding(encoding).GetBytes("services: {} # Café\n"));
+
+        var page = await OpenAsync("deploy");
+        await DropAsync(page, file);
+        await Expect(page.GetByText("compose.yml is not UTF-8 or UTF-16 text")).ToBeVisibleAsync();
+        await Expect(page.GetByLabel("Compose file")).ToHaveValueAsync("");
+    }
+
     /// <summary>Uses Windows encodings, a binary file and a nested file, among many unrelated files.</summary>
     [Test]
     [Category("Long")]

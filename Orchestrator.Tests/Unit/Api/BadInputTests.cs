@@ -21,6 +21,8 @@ public sealed class BadInputTests
     [TestCase("{bad", 400, "invalid JSON (line 1, byte 1)")]
     [TestCase("[]", 400, "invalid JSON: expected an object")]
     [TestCase("{} {}", 400, "invalid JSON (line 1, byte 3)")]
+    [TestCase("\uFEFF{}\r\n", 400, "mismatched Runtime and *Spec fields")]
+    [TestCase("\uFEFF", 400, "invalid JSON")]
     [TestCase("{}", 400, "mismatched Runtime and *Spec fields")]
     [TestCase("""{"Name":"a","Name":"b"}""", 400, "given twice")]
     [TestCase("""{"TaskTemplate":{"ContainerSpec":{"StopGracePeriod":"5s"}}}""", 400,
@@ -33,6 +35,15 @@ public sealed class BadInputTests
         "must specify only one service mode")]
     public Task An_invalid_service_body_is_rejected(string body, int status, string message) =>
         RefusedAsync(body, status, message);
+
+    [Test]
+    public void A_body_in_another_encoding_is_rejected([Values("latin1", "utf-16")] string name)
+    {
+        var encoding = System.Text.Encoding.GetEncoding(name);
+        byte[] body = [.. encoding.Preamble, .. encoding.GetBytes("""{"Labels":{"a":"Café"}}""")];
+        Assert.That(() => RequestBody.Parse(new(body), Contracts.WireJson.Default.ServiceSpecDto),
+            Throws.Exception.With.Message.EqualTo("invalid JSON: send the body as UTF-8"));
+    }
 
     [TestCase("a b")]
     [TestCase("-a")]

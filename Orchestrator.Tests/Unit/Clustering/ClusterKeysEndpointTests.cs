@@ -103,6 +103,7 @@ public sealed class ClusterKeysEndpointTests
 
     [TestCase("""{"CAConfig":{"SigningCACert":"x"}}""", "", "specify both")]
     [TestCase("""{"CAConfig":{"SigningCACert":"x","SigningCAKey":"y"}}""", "", "cannot be read as PEM")]
+    [TestCase("""{"CAConfig":{"SigningCACert":"\uFEFFx","SigningCAKey":"y"}}""", "", "without a byte order mark")]
     [TestCase("{}", "&rotateManagerUnlockKey=true", "autolock is not turned on")]
     public async Task A_bad_request_is_refused(string spec, string query, string message)
     {

@@ -163,7 +163,7 @@ public sealed class DaemonOptionsTests
     public void A_file_in_another_encoding_is_refused_with_line_and_cause()
     {
         Assert.That(() => ReadBytes(Encoding.Latin1.GetBytes("{\n \"engine-labels\": [\"note=Café\"] }")),
-            Throws.TypeOf<OptionException>().With.Message.Match(@"swarmnet\.json, line 2: byte 0xE9 is not valid UTF-8.*save the file as UTF-8"));
+            Throws.TypeOf<OptionException>().With.Message.Match(@"swarmnet\.json, line 2: the text is not valid UTF-8.*save the file as UTF-8"));
         Assert.That(() => ReadBytes(Encoding.Unicode.GetBytes("{ }")),
             Throws.TypeOf<OptionException>().With.Message.Contains("line 1: found a NUL byte (the encoding may be UTF-16"));
         Assert.That(() => ReadBytes("""{ "hostname": "\ud800" }"""u8.ToArray()),

@@ -189,14 +189,15 @@ public sealed class ServiceCreateTests
         Assert.That(outcome.ExitCode, Is.EqualTo(1));
     }
 
-    [Test]
-    public async Task An_env_file_in_another_encoding_is_refused_with_line_and_cause()
+    [TestCase("latin1", "# settings\nNAME=Café\n", "the text is not valid UTF-8")]
+    [TestCase("utf-8", "A=1\n\uFEFFB=2\n", "remove the byte order mark")]
+    public async Task A_badly_encoded_env_file_is_refused_with_line_and_cause(string encoding, string text, string cause)
     {
         var outcome = await CliRun.RunAsync(
-            environment => environment with { ReadFile = _ => Encoding.Latin1.GetBytes("# settings\nNAME=Café\n") },
+            environment => environment with { ReadFile = _ => Encoding.GetEncoding(encoding).GetBytes(text) },
             ["-H", "unix:///nowhere/d.sock", "service", "create", "--env-file", "app.env", Image]);
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
-        Assert.That(outcome.Error, Does.Contain("app.env, line 2: byte 0xE9 is not valid UTF-8"));
+        Assert.That(outcome.Error, Does.Contain($"app.env, line 2: {cause}"));
     }
 
     private static async Task<JsonNode> BodyAsync(string[] args)

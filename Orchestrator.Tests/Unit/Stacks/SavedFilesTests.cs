@@ -40,18 +40,23 @@ public sealed class SavedFilesTests
             [.. encoding.GetPreamble(), .. encoding.GetBytes(text.ReplaceLineEndings(lineEnd))];
     }
 
-    [TestCase("    image:", "\timage:", "compose.yml:3: this line is indented with a tab: YAML allows only spaces")]
-    [TestCase("    image:", "\u00a0\u00a0\u00a0\u00a0image:", "compose.yml:3: this line contains a non-breaking space")]
-    [TestCase("image: nginx", "image:\u00a0nginx", "compose.yml:3: this line contains a non-breaking space")]
-    [TestCase("web:\n    image: nginx", "web: { image:\u00a0nginx }", "compose.yml:2: this line contains a non-breaking space")]
-    public void Errors_name_tabs_and_non_breaking_spaces(string typed, string instead, string problem) => Assert.That(
+    [TestCase("    image:", "\timage:", "compose.yml:3: invalid YAML: .* tab ")]
+    [TestCase("    env_file:", "\tenv_file:", "compose.yml:4: invalid YAML: .* tab ")]
+    [TestCase("    configs:", "\tconfigs:", "compose.yml:6: invalid YAML: .* tab ")]
+    [TestCase("      Grüße", "\tGrüße", "compose.yml:11: invalid YAML: .* tab ")]
+    [TestCase("    image:", "\u00a0\u00a0\u00a0\u00a0image:", "compose.yml:4: invalid YAML: .*non-breaking space")]
+    [TestCase("image: nginx", "image:\u00a0nginx", "compose.yml:4: invalid YAML: .*non-breaking space")]
+    [TestCase("image: nginx", "image: \u00a0nginx", "compose.yml:3: the value of image contains a non-breaking space")]
+    [TestCase("GREETING: \"${WORD}\"", "GREETING:\u00a0secret", "compose.yml:5: the key GREETING contains a non-breaking space")]
+    [TestCase("\nconfigs:", "\n\uFEFFconfigs:", "compose.yml:7: the key configs contains a byte order mark")]
+    public void Errors_name_invisible_characters(string typed, string instead, string problem) => Assert.That(
         () => Plan(Utf8(Compose.Replace(typed, instead, StringComparison.Ordinal)), []),
-        Throws.TypeOf<ComposeException>().With.Message.StartsWith(problem));
+        Throws.TypeOf<ComposeException>().With.Message.Match($"^{problem}"));
 
     [Test]
-    public void Typographic_quotes_get_a_warning() => Assert.That(
-        Plan(Utf8("services:\n  web:\n    image: nginx\n    user: “ann”\n    hostname: '‘a’'\n"), []).Warnings.Single().ToString(),
-        Does.StartWith("compose.yml:4: warning: typographic quotes become part of the value"));
+    public void A_byte_order_mark_inside_an_env_file_is_named() => Assert.That(
+        () => Plan(Utf8(Compose), Utf8($"{Variables}\uFEFFB=2\n")),
+        Throws.TypeOf<ComposeException>().With.Message.Contains(".env:5: the line does not start with a variable name: remove the byte order mark"));
 
     [Test]
     public void An_empty_Compose_file_is_reported_as_empty() => Assert.That(

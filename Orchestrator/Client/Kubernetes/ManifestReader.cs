@@ -7,22 +7,23 @@ namespace Orchestrator.Client.Kubernetes;
 public static partial class ManifestReader
 {
     /// <summary>Whether the file holds Kubernetes objects rather than a Compose file. It need not be valid.</summary>
+    /// <returns>false if it cannot be decoded, which the readers of both kinds report alike</returns>
     public static bool IsManifest(byte[] content)
     {
-        if (content.Length > SourceFiles.MaxBytes)
-            return HasMarker(content);
         var text = "";
         try
         {
-            text = MixedEncodings.Decode(content);
+            text = TextFile.Decode(content);
+            if (content.Length > SourceFiles.MaxBytes)
+                return Marker().IsMatch(text);
             if (!text.Contains("kind") && !text.Contains("apiVersion"))
                 return false; // saves parsing a Compose file twice
-            return ConcatenatedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
+            return YamlReader.ReadAll(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
                 .Any(map => (map.Find("apiVersion") ?? map.Find("kind")) is not null && map.Find("services") is null);
         }
         catch (Exception e) when (e is ComposeException or FormatException)
         {
-            return text.Length > 0 ? Marker().IsMatch(text) : HasMarker(content);
+            return Marker().IsMatch(text);
         }
     }
 
@@ -43,8 +44,15 @@ public static partial class ManifestReader
                     location, $"the files exceed the total limit of {SourceFiles.MaxCombinedBytes / 1_000_000} MB");
             try
             {
-                foreach (var document in ConcatenatedFiles.Read(MixedEncodings.Decode(content), file, problems))
+                var text = TextFile.Decode(content);
+                if (HasObjectInOtherEncoding(content, text))
+                    throw problems.Fatal(location, "the file joins several encodings: save the file as UTF-8, or pass "
+                        + "its parts separately");
+                foreach (var document in YamlReader.ReadAll(text, file, problems))
                     Add(document, manifests, problems);
+                if (SeparatorInLastValue().Match(text) is { Success: true, Index: var index })
+                    problems.Warning(new SourceLocation(file, text.AsSpan(0, index).Count('\n') + 1), "the --- at the "
+                        + "end of this line is part of the value: if it ends a file, add a newline before it");
             }
             catch (FormatException e)
             {
@@ -57,6 +65,11 @@ public static partial class ManifestReader
             first.Warnings = problems.All;
         return [.. manifests];
     }
+
+    /// <summary>UTF-8 or swapped bytes after UTF-16 are valid UTF-16, so their objects would be lost in a value.
+    /// Only UTF-16 has NUL bytes, and U+FFFE is a swapped byte order mark.</summary>
+    private static bool HasObjectInOtherEncoding(ReadOnlySpan<byte> content, string text) => content.Contains((byte)0)
+        && (content.IndexOf("apiVersion"u8) >= 0 || text.Contains('\uFFFE', StringComparison.Ordinal));
 
     private static void Add(YamlValue document, List<Manifest> manifests, ProblemList problems)
     {
@@ -92,9 +105,9 @@ public static partial class ManifestReader
     private static string? TextOf(YamlMap? map, string key) =>
         map?.Find(key) is YamlText { Text.Length: > 0 } text ? text.Text : null;
 
-    /// <summary>For content that cannot be decoded. Without its NUL bytes, UTF-16 matches too.</summary>
-    private static bool HasMarker(byte[] content) => Marker().IsMatch(
-        System.Text.Encoding.Latin1.GetString([.. content.Take(SourceFiles.MaxBytes).Where(b => b is > 0 and < 128)]));
+    /// <summary><c>80---</c> at the end of a document, but not <c>80----</c> or <c>80 # note---</c>.</summary>
+    [GeneratedRegex(@"(?<=[^-\s])---(?=[\r\n]*\z|\r?\n---\s)(?<!#.*)")]
+    private static partial Regex SeparatorInLastValue();
 
     [GeneratedRegex("""^apiVersion:|"apiVersion" ?:""", RegexOptions.Multiline)]
     private static partial Regex Marker();

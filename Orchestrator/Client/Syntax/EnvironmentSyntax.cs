@@ -58,6 +58,8 @@ public sealed class EnvironmentSyntax(Func<string, string?> variable, Func<strin
             throw new FormatException($"{path}, line {number}: no name before the =");
         if (name.Any(char.IsWhiteSpace))
             throw new FormatException($"{path}, line {number}: the variable name contains white space");
+        if (name.Contains('\uFEFF', StringComparison.Ordinal))
+            throw new FormatException($"{path}, line {number}: remove the byte order mark from the variable name");
         var setting = Resolve(line);
         return setting.Contains('=', StringComparison.Ordinal) ? setting : null;
     }

@@ -37,7 +37,7 @@ public static class RepositorySecrets
         }
         catch (FormatException)
         {
-            text = ""; // the error would quote a byte of the secret
+            text = ""; // reported below
         }
         return text.Length is > 0 and <= MaxLength && !text.Any(char.IsControl) && !secret.IsTemplate
             ? text

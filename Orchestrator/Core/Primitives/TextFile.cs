@@ -1,48 +1,23 @@
-using System.Buffers;
 using System.Text;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Decodes text files: UTF-8 with or without a BOM, or UTF-16 as saved by Windows editors.</summary>
+/// <summary>Decodes text files: UTF-8, or the encoding that a byte order mark names.</summary>
 public static class TextFile
 {
     /// <exception cref="FormatException">unsupported encoding</exception>
-    public static string Decode(ReadOnlySpan<byte> bytes) => bytes switch
+    public static string Decode(ReadOnlySpan<byte> bytes)
     {
-        [0xEF, 0xBB, 0xBF, .. var rest] => Utf8(rest),
-        [0xFF, 0xFE, .. var rest] => Utf16(rest, new UnicodeEncoding(false, false, throwOnInvalidBytes: true)),
-        [0xFE, 0xFF, .. var rest] => Utf16(rest, new UnicodeEncoding(true, false, throwOnInvalidBytes: true)),
-        _ => Utf8(bytes),
-    };
+        using var reader = new StreamReader(new MemoryStream(bytes.ToArray()));
+        var text = reader.ReadToEnd();
+        // Even with a strict encoding, the reader would replace invalid UTF-16. So check that nothing was replaced.
+        if (!bytes.EndsWith(reader.CurrentEncoding.GetBytes(text)))
+            throw ErrorAt('\uFFFD', "the text is not valid UTF-8 or UTF-16 (it may be Latin-1, or mix encodings)");
+        if (reader.CurrentEncoding is UTF8Encoding && text.Contains('\0', StringComparison.Ordinal))
+            throw ErrorAt('\0', "found a NUL byte (the encoding may be UTF-16 without a byte order mark)");
+        return text;
 
-    private static string Utf8(ReadOnlySpan<byte> bytes)
-    {
-        for (var (offset, length) = (0, 0); offset < bytes.Length; offset += length)
-        {
-            if (Rune.DecodeFromUtf8(bytes[offset..], out _, out length) != OperationStatus.Done)
-                throw EncodingError(bytes[..offset],
-                    $"byte 0x{bytes[offset]:X2} is not valid UTF-8 (the "
-                    + "encoding may be Latin-1, Windows-1252 or similar)");
-            if (bytes[offset] == 0)
-                throw EncodingError(
-                    bytes[..offset], "found a NUL byte (the encoding may be UTF-16 without a byte order mark)");
-        }
-        return Encoding.UTF8.GetString(bytes);
+        FormatException ErrorAt(char first, string reason) =>
+            new($"line {text.TakeWhile(c => c != first).Count(c => c == '\n') + 1}: {reason}: save the file as UTF-8");
     }
-
-    private static string Utf16(ReadOnlySpan<byte> bytes, UnicodeEncoding encoding)
-    {
-        try
-        {
-            return encoding.GetString(bytes);
-        }
-        catch (DecoderFallbackException)
-        {
-            throw new FormatException(
-                "the file has a UTF-16 byte order mark but is not valid UTF-16: save it as UTF-8");
-        }
-    }
-
-    private static FormatException EncodingError(ReadOnlySpan<byte> before, string reason) =>
-        new($"line {before.Count((byte)'\n') + 1}: {reason}: save the file as UTF-8");
 }

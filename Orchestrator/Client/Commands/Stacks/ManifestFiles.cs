@@ -126,7 +126,7 @@ internal static partial class ManifestFiles
     {
         try
         {
-            return MixedEncodings.Decode(content);
+            return TextFile.Decode(content);
         }
         catch (FormatException)
         {

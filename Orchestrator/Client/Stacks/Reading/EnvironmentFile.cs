@@ -47,8 +47,9 @@ internal sealed partial class EnvironmentFile(
         if (!IsName(name))
         {
             // The error omits the line, which is often part of a multi-line secret such as a key.
-            problems.Error(location, "the line does not start with a variable name: write NAME=value, and put "
-                + "multi-line values in quotes");
+            problems.Error(location, "the line does not start with a variable name: " + (line is ['\uFEFF', ..]
+                ? "remove the byte order mark"
+                : "write NAME=value, and put multi-line values in quotes"));
             Skip(line.Length + 1);
             return;
         }

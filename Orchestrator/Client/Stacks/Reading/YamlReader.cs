@@ -13,52 +13,34 @@ internal sealed partial class YamlReader
     private const int MaxDepth = 64;
     private const string MergeKey = "<<";
 
-    /// <summary>A non-breaking space, which YAML does not treat as whitespace.</summary>
-    private const char Nbsp = '\u00a0';
-
-    private const string NbspError =
-        "this line contains a non-breaking space, perhaps copied from a web page: replace it with a regular space";
-
     private readonly string _text;
+    private readonly Scanner _scanner;
     private readonly Parser _parser;
     private readonly ComposeFile _file;
     private readonly ProblemList _problems;
     private readonly Dictionary<string, YamlValue> _anchors = new(StringComparer.Ordinal);
     private bool _allowsDuplicates;
-    private int _linesBefore;
     private long _size;
+    private string? _lastKey;
     private Mark _last = Mark.Empty;
 
-    private YamlReader(string text, ComposeFile file, ProblemList problems) =>
-        (_text, _parser, _file, _problems) = (text, new Parser(new StringReader(text)), file, problems);
+    private YamlReader(string text, ComposeFile file, ProblemList problems)
+    {
+        _scanner = new Scanner(new StringReader(text));
+        (_text, _parser, _file, _problems) = (text, new Parser(_scanner), file, problems);
+    }
 
     /// <exception cref="ComposeException">the text is invalid or too large</exception>
-    public static YamlValue Read(string text, ComposeFile file, ProblemList problems) => Parse(
-        new YamlReader(text.Replace("\n\uFEFF", "\n", StringComparison.Ordinal), file, problems),
-        reader => reader.ReadDocument());
+    public static YamlValue Read(string text, ComposeFile file, ProblemList problems) =>
+        Parse(new YamlReader(text, file, problems), reader => reader.ReadDocument());
 
     /// <summary>Reads all documents. A key may be repeated with the same scalar, as templates often do.</summary>
-    /// <param name="parts">the parts of one file, each with the number of its first line</param>
     /// <exception cref="ComposeException">the text is invalid or too large</exception>
-    public static List<YamlValue> ReadAll(
-        IEnumerable<(string Text, int Line)> parts, ComposeFile file, ProblemList problems)
-    {
-        var (documents, size) = (new List<YamlValue>(), 0L);
-        foreach (var (text, line) in parts)
-        {
-            var part = Parse(new YamlReader(text, file, problems)
-            {
-                _allowsDuplicates = true, _linesBefore = line - 1, _size = size,
-            }, reader => reader.ReadDocuments());
-            size += part.Sum(document => document.Size);
-            documents.AddRange(part);
-        }
-        return documents;
-    }
+    public static List<YamlValue> ReadAll(string text, ComposeFile file, ProblemList problems) =>
+        Parse(new YamlReader(text, file, problems) { _allowsDuplicates = true }, reader => reader.ReadDocuments());
 
     private static T Parse<T>(YamlReader reader, Func<YamlReader, T> read)
     {
-        var size = reader._size;
         try
         {
             return read(reader);
@@ -69,12 +51,14 @@ internal sealed partial class YamlReader
             // The scanner rejects this valid form, which Helm's nindent produces. Retry without the spaces.
             return Parse(new(LeadingBlankLine().Replace(reader._text, ""), reader._file, reader._problems)
             {
-                _allowsDuplicates = reader._allowsDuplicates, _linesBefore = reader._linesBefore, _size = size,
+                _allowsDuplicates = reader._allowsDuplicates,
             }, read);
         }
         catch (YamlException e)
         {
-            throw reader.WhitespaceError(e) ?? reader.SyntaxError(e.Start, e.Message);
+            // The error for a tab has the line of the enclosing value, but the scanner has stopped at the tab.
+            var isTab = e.Message.Contains(" tab ", StringComparison.Ordinal);
+            throw reader.SyntaxError(isTab ? reader._scanner.CurrentPosition : e.Start, e.Message);
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
@@ -112,51 +96,29 @@ internal sealed partial class YamlReader
         return documents;
     }
 
-    private ComposeException SyntaxError(Mark at, string reason) => NonYamlError(at) ?? _problems.Fatal(LocationOf(at),
-        $"invalid YAML: {reason.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
+    private ComposeException SyntaxError(Mark at, string reason) => TemplateError(at) ?? _problems.Fatal(LocationOf(at),
+        $"invalid YAML: {reason.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines, "
+        + "and remove tabs, non-breaking spaces and byte order marks" + SeparatorHint);
 
-    /// <summary>Detects Markdown or a template in the line of an error or an adjacent one.</summary>
-    private ComposeException? NonYamlError(Mark at)
+    private string SeparatorHint => _allowsDuplicates ? "; put a line --- between objects" : "";
+
+    /// <summary>Detects a template in the line of an error or an adjacent one.</summary>
+    private ComposeException? TemplateError(Mark at)
     {
         foreach (var (index, line) in _text.Split('\n').Index().Skip((int)at.Line - 2).Take(3))
-        {
-            var location = new SourceLocation(_file, _linesBefore + index + 1);
-            if (CodeFence().IsMatch(line))
-                return _problems.Fatal(location, "this line has a Markdown code fence (```): remove both fences");
             if (UnquotedTemplate().IsMatch(line))
-                return _problems.Fatal(location, "this line has an unrendered template: render the file first, as with "
-                    + "helm template, or quote a value that starts with {{");
-        }
+                return _problems.Fatal(new SourceLocation(_file, index + 1), "this line has an unrendered template: "
+                    + "render the file first, as with helm template, or quote a value that starts with {{");
         return null;
     }
-
-    [GeneratedRegex(@"(?<! )```\w*\s*$")]
-    private static partial Regex CodeFence();
 
     [GeneratedRegex("""^(?:[^#"']*[:-] )? *\{\{""")]
     private static partial Regex UnquotedTemplate();
 
-    /// <summary>Detects tabs and non-breaking spaces in the line of the error or the previous one.</summary>
-    private ComposeException? WhitespaceError(YamlException error)
-    {
-        var lines = _text.ReplaceLineEndings("\n").Split('\n');
-        // For a tab, the parser reports the line where the enclosing map begins.
-        var isTab = error.Message.Contains("tab as indentation", StringComparison.Ordinal);
-        var last = isTab ? lines.Length : Math.Min(error.Start.Line, lines.Length);
-        for (var line = Math.Max(1, error.Start.Line - 1); line <= last; line++)
-        {
-            var text = lines[line - 1];
-            var indentation = text[..^text.TrimStart().Length];
-            var location = new SourceLocation(_file, _linesBefore + (int)line);
-            if (indentation.Contains('\t', StringComparison.Ordinal))
-                return _problems.Fatal(location, "this line is indented with a tab: YAML allows only spaces");
-            if (!isTab && (indentation.Contains(Nbsp, StringComparison.Ordinal) || HasNbspAfterColon(text)))
-                return _problems.Fatal(location, NbspError);
-        }
-        return null;
-    }
-
-    private static bool HasNbspAfterColon(string text) => text.Contains($":{Nbsp}", StringComparison.Ordinal);
+    /// <summary>A byte order mark, or a non-breaking space where a space would be syntax. The parser takes both for
+    /// text, so a key would silently change its name or its parent.</summary>
+    [GeneratedRegex(@"\uFEFF|(?:^|:)\u00A0")]
+    private static partial Regex InvisibleCharacter();
 
     private ParsingEvent NextEvent()
     {
@@ -178,9 +140,9 @@ internal sealed partial class YamlReader
         {
             Scalar text when text.Value.Contains('\0', StringComparison.Ordinal) =>
                 throw ErrorAt(next, "the value contains a NUL byte"),
-            Scalar { Style: ScalarStyle.Plain, Value: var scalar } when scalar.StartsWith(Nbsp)
-                || HasNbspAfterColon(scalar) => throw ErrorAt(next, NbspError),
-            Scalar text => AddSize(next, ReadText(text, location)),
+            Scalar { Style: ScalarStyle.Plain } text when InvisibleCharacter().IsMatch(text.Value) =>
+                throw InvisibleCharacterError(text),
+            Scalar text => AddSize(next, new YamlText(text.Value, IsText(text), location)),
             SequenceStart => ReadList(location, depth),
             MappingStart => ReadMap(location, depth),
             _ => throw ErrorAt(next, "invalid YAML: a value is missing here"),
@@ -192,13 +154,15 @@ internal sealed partial class YamlReader
         return value;
     }
 
-    private YamlText ReadText(Scalar text, SourceLocation location)
+    /// <summary>Quotes nothing after a colon, because a value may be a secret.</summary>
+    private ComposeException InvisibleCharacterError(Scalar text)
     {
-        if (text.Style == ScalarStyle.Plain
-            && text.Value is ['“' or '”' or '„' or '‘' or '’', .., '“' or '”' or '‘' or '’'])
-            _problems.Warning(location, "typographic quotes become part of the value: to quote it, use straight "
-                + "quotes (\" or ')");
-        return new YamlText(text.Value, IsText(text), location);
+        var subject = text.IsKey || _lastKey is null
+            ? $"the key {Excerpt.Of(text.Value.Split(':')[0].Trim('\uFEFF', '\u00A0', ' '))}"
+            : $"the value of {Excerpt.Of(_lastKey)}";
+        return ErrorAt(text, text.Value.Contains('\uFEFF', StringComparison.Ordinal)
+            ? $"{subject} contains a byte order mark: remove it, or pass joined files separately"
+            : $"{subject} contains a non-breaking space: replace it with a regular space");
     }
 
     private static bool IsText(Scalar text) =>
@@ -234,15 +198,16 @@ internal sealed partial class YamlReader
         while (!_parser.TryConsume<MappingEnd>(out _))
         {
             if (ReadValue(depth + 1) is not YamlText key)
-                throw NonYamlError(_last) ?? _problems.Fatal(location, "a list or a map cannot be used as a key");
+                throw TemplateError(_last) ?? _problems.Fatal(location, "a list or a map cannot be used as a key");
+            _lastKey = key.Text;
             var value = ReadValue(depth + 1);
             if (key is { Text: MergeKey, IsQuoted: false })
                 merged.AddRange(MergeSources(value));
             else if (!byKey.TryGetValue(key.Text, out var first))
                 byKey.Add(key.Text, new YamlEntry(key.Text, key.Location, value));
             else if (!IsAllowedDuplicate(first.Value, value))
-                _problems.Error(
-                    key.Location, $"duplicate key {key.Text}: first defined on line {first.KeyLocation.Line}");
+                _problems.Error(key.Location, $"duplicate key {key.Text}: first defined on line "
+                    + $"{first.KeyLocation.Line}{(depth == 0 ? SeparatorHint : "")}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
             byKey.TryAdd(entry.Key, entry);
@@ -261,5 +226,5 @@ internal sealed partial class YamlReader
 
     private ComposeException ErrorAt(ParsingEvent at, string text) => _problems.Fatal(LocationOf(at.Start), text);
 
-    private SourceLocation LocationOf(Mark mark) => new(_file, _linesBefore + (int)Math.Max(1, mark.Line));
+    private SourceLocation LocationOf(Mark mark) => new(_file, (int)Math.Max(1, mark.Line));
 }

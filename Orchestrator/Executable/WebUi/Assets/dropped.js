@@ -46,16 +46,15 @@ async function entriesOf(folder) {
 }
 
 /**
- * The text of a file as people save them: UTF-8, or UTF-16 as editors of Windows do.
- * @returns null when it is none
+ * The text of a file in UTF-8, or in UTF-16 with a byte order mark.
+ * @param {Blob} file
+ * @returns {Promise<string | null>} null for other content, in which the reader leaves U+FFFD or NUL
  */
-export async function textOf(file) {
-    const bytes = new Uint8Array(await file.arrayBuffer());
-    const mark = (bytes[0] << 8) | bytes[1];
-    try {
-        const text = new TextDecoder({ 0xfffe: 'utf-16le', 0xfeff: 'utf-16be' }[mark] ?? 'utf-8', { fatal: true });
-        return text.decode(bytes);
-    } catch {
-        return null;
-    }
+export function textOf(file) {
+    return new Promise((resolve, reject) => {
+        const reader = new FileReader();
+        reader.onload = () => resolve(/[\ufffd\0]/.test(reader.result) ? null : reader.result);
+        reader.onerror = () => reject(reader.error);
+        reader.readAsText(file);
+    });
 }

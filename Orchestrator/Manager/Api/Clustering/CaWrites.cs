@@ -46,12 +46,13 @@ internal static class CaWrites
             throw ApiException.Bad("CAConfig: specify both the CA certificate (--ca-cert) and its key (--ca-key)");
         try
         {
-            return CaRotations.Import(certificate.TrimStart('\uFEFF'), key.TrimStart('\uFEFF'), cluster, now);
+            return CaRotations.Import(certificate, key, cluster, now);
         }
         catch (InvalidDataException e)
         {
             throw ApiException.Bad($"CAConfig: {e.Message.TrimEnd('.')}. Supply a self-signed CA certificate with a "
-                + "subject key identifier, and its new, unencrypted ECDSA P-256 key, both as PEM in UTF-8");
+                + "subject key identifier, and its new, unencrypted ECDSA P-256 key, both as PEM in UTF-8 "
+                + "without a byte order mark");
         }
     }
 }

@@ -1,7 +1,9 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Audit;
@@ -61,19 +63,15 @@ internal static class RequestBody
     {
         if (body.IsEmpty)
             throw ApiException.Bad("invalid JSON: the request has no body");
-        // Skip the byte order mark that Windows editors write.
-        var mark = new SequenceReader<byte>(body);
-        var json = new Utf8JsonReader(mark.IsNext([0xEF, 0xBB, 0xBF], advancePast: true) ? mark.UnreadSequence : body);
         try
         {
-            var value = JsonSerializer.Deserialize(ref json, type)
+            // The overload for streams accepts a byte order mark, and rejects anything after the value.
+            return JsonSerializer.Deserialize(PipeReader.Create(body).AsStream(), type)
                 ?? throw ApiException.Bad("invalid JSON: the body must be an object, not null");
-            json.Read(); // throws when more than white space follows
-            return value;
         }
         catch (JsonException e)
         {
-            throw ApiException.Bad(Describe(e));
+            throw ApiException.Bad(Utf8.IsValid(body.ToArray()) ? Describe(e) : "invalid JSON: send the body as UTF-8");
         }
     }
 
