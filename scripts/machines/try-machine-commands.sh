@@ -2,14 +2,14 @@
 # Tests `swarmnet machine` against two fresh Debian machines with systemd and sshd (lab-boot), whose packages
 # come from a local repository. Needs root on Debian, x86-64.
 #
-#   try-machine-commands.sh NEW [RELEASED]   self-contained binaries; default: e38a8a5 from build-releases.sh
+#   try-machine-commands.sh NEW [RELEASED]   self-contained binaries; default: dab402b from build-releases.sh
 #
 # CLIENT names another program for the commands, which then install NEW with --binary. KEEP=1 leaves the lab running.
 set -euo pipefail
 new=$(realpath -e "${1:?usage: try-machine-commands.sh NEW [RELEASED]}")
 old=${2:+$(realpath -e "$2")}
 cd "$(dirname "$0")/../.."
-released=e38a8a5 client=${CLIENT:-$new} password='two words $"'
+released=dab402b client=${CLIENT:-$new} password='two words $"'
 old=${old:-$PWD/artifacts/released/$released/swarmnet}
 export LAB_ID=${LAB_ID:-mach} LAB_NET=10.99.0
 export LAB=/tmp/lab-$LAB_ID
@@ -106,10 +106,12 @@ install_release() { # host1 from its Debian package, and host2 with its script
   cp "$old" "$source/swarmnet"
   on 2 /root/release/scripts/install.sh /root/release/swarmnet
   install -D "$old" "$package/usr/bin/swarmnet"
-  sed 's:/usr/local/bin/:/usr/bin/:' "$source/scripts/systemd/swarmnet.service" \
+  # A comment does not count as an edit, and shows whether the upgrade replaces the unit.
+  sed 's:/usr/local/bin/:/usr/bin/:; 1i # released unit' "$source/scripts/systemd/swarmnet.service" \
     >"$package/lib/systemd/system/swarmnet.service"
-  install "$source"/scripts/debian/{pre,post}{inst,rm} "$package/DEBIAN"
-  sed 's/@VERSION@/0.2.0/; s/@ARCH@/amd64/; s/@SIZE@/1/' "$source/scripts/debian/control" >"$package/DEBIAN/control"
+  install "$source"/scripts/packaging/debian/{pre,post}{inst,rm} "$package/DEBIAN"
+  sed 's/@VERSION@/0.6.0/; s/@ARCH@/amd64/; s/@SIZE@/1/' "$source/scripts/packaging/debian/control" \
+    >"$package/DEBIAN/control"
   dpkg-deb -Znone --build "$package" "$LAB/1/root/root/swarmnet.deb" >/dev/null
   on 1 dpkg -i /root/swarmnet.deb
 }
@@ -204,13 +206,13 @@ for i in 1 2; do eventually get $i; done
 send_requests >"$LAB/requests" &
 load=$!
 machine upgrade "${hosts[@]}"
-sleep 20 # the managers raise the log format, and the nodes replace their helpers
+sleep 20 # the nodes replace their helpers
 touch "$LAB/stop"
 wait $load
 sort "$LAB/requests" | uniq -c
 ! grep -qv '^200 ' "$LAB/requests" || fail "requests failed"
 [[ $(sort -u "$LAB/requests" | wc -l) == 2 && $(containers) == "$before" ]] || fail "a task was restarted"
 for i in 1 2; do runs $i "$new" || fail "host$i does not run the new binary"; done
-on 1 grep -q 'After=.*docker.socket' /lib/systemd/system/swarmnet.service || fail "the package's unit was not updated"
+on 1 sh -c "! grep -q 'released unit' /lib/systemd/system/swarmnet.service" || fail "the package's unit was not updated"
 refused "newer than the binary's" swarmnet machine upgrade --sudo-password-file - --binary "$old" "${hosts[@]}" <<<"$password"
 step passed

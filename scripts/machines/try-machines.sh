@@ -10,7 +10,7 @@ set -euo pipefail
 new=${1:+$(realpath -e "$1")}
 old=${2:+$(realpath -e "$2")}
 cd "$(dirname "$0")/../.."
-released=e38a8a5
+released=dab402b
 # shellcheck source=scripts/machines/vm-steps.sh
 source scripts/machines/vm-steps.sh
 
@@ -22,10 +22,8 @@ package() ( # package NAME BINARY: sources come as a tar stream, so each version
   tar x
   if [[ -n $2 ]]; then
     install -D "$2" artifacts/swarmnet/swarmnet
-    project=Orchestrator/Executable
-    [[ -d $project ]] || project=Orchestrator # releases up to 0.3 are one project
-    dotnet restore $project -p:RuntimeIdentifier=linux-x64 -v q
-    cp $project/obj/project.assets.json artifacts/assets-amd64.json
+    dotnet restore Orchestrator/Executable -p:RuntimeIdentifier=linux-x64 -v q
+    cp Orchestrator/Executable/obj/project.assets.json artifacts/assets-amd64.json
   fi
   scripts/package.sh ${2:+--published}
 )
@@ -89,7 +87,7 @@ import_busybox 1
 
 step "install $released and run a service on each runtime"
 for i in 1 2; do install_package $i released; done
-# The release ends tasks after three missed heartbeats, which an emulated machine misses while it unpacks a package.
+# An emulated machine misses heartbeats while it unpacks a package.
 swarmnet init --advertise-addr 10.90.0.1 --dispatcher-heartbeat 20s >/dev/null
 on 2 swarmnet join --token "$(swarmnet join-token -q worker)" 10.90.0.1:2377
 swarmnet network create -d overlay --attachable --opt encrypted net

@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Upgrades;
 namespace Orchestrator.Tests.Benchmarks.Api;
 
 /// <summary>
-/// Service creates by root, by a deployer, and by a deployer over TLS, against creates on the socket of a version without authorization and audit.
+/// Service creates by root, by a deployer, and by a deployer over TLS, against creates by root in the previous release.
 /// The rounds alternate, and each has a new daemon.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
@@ -19,7 +19,7 @@ internal sealed class AuthorizedCreateBenchmark
     [Test]
     public async Task Creates_with_authorization_and_audit()
     {
-        var baseline = Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") ?? ReleasedVersion.Require(ReleasedVersion.Second);
+        var baseline = Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") ?? ReleasedVersion.Require(ReleasedVersion.Previous);
         List<double> before = [], socket = [], token = [], tls = [];
         for (var round = 0; round < Rounds; round++)
         {

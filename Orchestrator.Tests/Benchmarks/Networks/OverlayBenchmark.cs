@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Benchmarks.Networks;
 
-/// <summary>One TCP stream between tasks on two hosts, alternately in a cluster of version 0.3 and of this one.</summary>
+/// <summary>One TCP stream between tasks on two hosts, alternately with the previous release and with this one.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class OverlayBenchmark
 {
@@ -14,7 +14,7 @@ internal sealed class OverlayBenchmark
     public async Task Throughput_against_the_last_release([Values] bool encrypts)
     {
         var wireGuard = encrypts ? WireGuardGo.Require() : "/nonexistent";
-        await using var released = await StartAsync(ReleasedVersion.Require(ReleasedVersion.Third), wireGuard);
+        await using var released = await StartAsync(ReleasedVersion.Require(ReleasedVersion.Previous), wireGuard);
         await using var current = await StartAsync(Programs.Swarmnet, wireGuard);
         using var before = await ConnectAsync(released, "released");
         using var after = await ConnectAsync(current, "current");

@@ -3,8 +3,8 @@ using Orchestrator.Tests.Support.Upgrades;
 namespace Orchestrator.Tests.Benchmarks.Stacks;
 
 /// <summary>
-/// Deploys a large stack to a drained node, with the client and daemon of this version and of version 0.3. The rounds
-/// alternate, and each has a new daemon.
+/// Deploys a large stack to a drained node, with the client and daemon of this version and of the previous
+/// release. The rounds alternate, and each has a new daemon.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class StackDeployBenchmark
@@ -19,7 +19,7 @@ internal sealed class StackDeployBenchmark
         // The cached release is a managed build, which would lose against a native one.
         var (baseline, program) = Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { } given
             ? (given, Programs.Swarmnet)
-            : (ReleasedVersion.Require(ReleasedVersion.Third), Path.Combine(AppContext.BaseDirectory, "swarmnet"));
+            : (ReleasedVersion.Require(ReleasedVersion.Previous), Path.Combine(AppContext.BaseDirectory, "swarmnet"));
         Func<int, string> file = format == "compose" ? Compose : Manifests;
         List<List<double>> released = [], current = [];
         for (var round = 0; round < Rounds; round++)

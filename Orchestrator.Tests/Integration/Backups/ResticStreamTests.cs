@@ -310,7 +310,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
 
         async Task ServeAsync()
         {
-            // An older agent does not read this field, so the manager must enforce it.
+            // The manager enforces the minimum size of a dump without the agent.
             var received = (ResticStreamRequest)request with { MinDumpBytes = 0 };
             using (accepted)
                 await _agent.ServeAsync(received, new NodeStream(accepted.GetStream()), CancellationToken.None);

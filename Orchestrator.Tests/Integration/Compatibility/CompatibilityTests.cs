@@ -3,41 +3,39 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Compatibility;
 
-/// <summary>Scripts that were written for a release keep working. <c>REWRITE=1</c> first records what the recordings lack.</summary>
+/// <summary>Scripts for the previous release keep working. <c>REWRITE=1</c> first records what its recording lacks.</summary>
 [Category("Lab"), NonParallelizable]
 internal sealed class CompatibilityTests
 {
     private static readonly string Transcripts = Path.Combine(Programs.RepositoryRoot, "artifacts", "test-results", "compatibility");
 
     [Test]
-    public async Task Scripts_get_the_results_of_every_release()
+    public async Task Scripts_get_the_results_of_the_previous_release_with_both_clients()
     {
+        var released = ReleasedVersion.Require(ReleasedVersion.Previous);
         var scenarios = Scripts.Load();
-        var recordings = Release.All.Select(Recording.Load).ToArray();
-        foreach (var recording in Environment.GetEnvironmentVariable("REWRITE") == "1" ? recordings : [])
-            await RecordAsync(recording, scenarios);
+        var recording = Recording.Load();
+        if (Environment.GetEnvironmentVariable("REWRITE") == "1")
+            await RecordAsync(recording, scenarios, released);
+        Assert.That(scenarios.Where(scenario => recording.OutdatedVariants(scenario).Any()).Select(scenario => scenario.Name),
+            Is.Empty, "record these scenarios with REWRITE=1");
 
-        var runs = SelectRuns(scenarios, ReleasedVersion.Require(Release.Last.Commit));
-        var results = new Dictionary<ScenarioRun, OrderedDictionary<string, StepResult>>();
-        await ScenarioRun.RunAllAsync(runs, Programs.Swarmnet, Release.Last.Version, Path.Combine(Transcripts, "today"), results.Add);
+        var runs = SelectRuns(scenarios, released);
+        var findings = new List<Finding>();
+        await ScenarioRun.RunAllAsync(runs, Programs.Swarmnet, Path.Combine(Transcripts, "current"), (run, results) =>
+            findings.AddRange(Comparison.Compare(
+                ClientOf(run), run.Scenario, run.Variant, recording.Find(run.Scenario, run.Variant)!, results)));
 
-        var comparisons = (
-            from run in runs
-            let isOldClient = run.Client != Programs.Swarmnet
-            from recording in isOldClient ? recordings[^1..] : recordings
-            let recorded = recording.Find(run.Scenario, run.Variant)
-            where recorded is not null
-            let release = isOldClient ? $"{recording.Release}-client" : $"{recording.Release}"
-            select (release, run, findings: Comparison.Compare(release, run.Scenario, run.Variant, recorded, results[run]))).ToArray();
-        var findings = comparisons.SelectMany(comparison => comparison.findings).ToArray();
         var allowed = AllowedDifference.Load();
         var breaks = findings.Where(finding => !allowed.Any(entry => entry.Allows(finding)));
         var unused = allowed.Where(entry => !findings.Any(entry.Allows)
-            && comparisons.Any(compared => entry.Covers(compared.release, compared.run.Scenario.Name, compared.run.Variant)));
+            && runs.Any(run => entry.Covers(ClientOf(run), run.Scenario.Name, run.Variant)));
         string[] failures = [.. breaks.Select(finding => $"{finding}"), .. unused.Select(entry => $"allowed, but not found: {entry}")];
         if (failures.Length > 0)
             Assert.Fail($"{string.Join('\n', failures)}\nThe output of all steps is in {Transcripts}.");
     }
+
+    private static string ClientOf(ScenarioRun run) => run.Client == Programs.Swarmnet ? "new" : "old";
 
     /// <summary>The long scale runs every variant with both clients.</summary>
     private static ScenarioRun[] SelectRuns(ImmutableArray<Scenario> scenarios, string oldClient)
@@ -47,23 +45,20 @@ internal sealed class CompatibilityTests
         [
             .. scenarios.SelectMany(scenario => (isComplete ? scenario.Variants : scenario.CiVariants)
                 .Select(variant => new ScenarioRun(scenario, variant, Programs.Swarmnet))),
-            .. scenarios.SelectMany(scenario => (isComplete ? scenario.VariantsOf(Release.Last.Version) : scenario.CiOldClientVariants)
-                .Select(variant => new ScenarioRun(scenario.For(Release.Last.Version), variant, oldClient))),
+            .. scenarios.SelectMany(scenario => (isComplete ? scenario.Variants : scenario.CiOldClientVariants)
+                .Select(variant => new ScenarioRun(scenario, variant, oldClient))),
         ];
     }
 
-    private static async Task RecordAsync(Recording recording, ImmutableArray<Scenario> scenarios)
+    private static async Task RecordAsync(Recording recording, ImmutableArray<Scenario> scenarios, string released)
     {
-        var (version, commit) = recording.Release;
         ScenarioRun[] runs =
         [
             .. scenarios.SelectMany(scenario => recording.OutdatedVariants(scenario)
-                .Select(variant => new ScenarioRun(scenario.For(version), variant, ReleasedVersion.Require(commit)))),
+                .Select(variant => new ScenarioRun(scenario, variant, released))),
         ];
         recording.Save(scenarios); // drops the scenarios that no longer exist
-        if (runs.Length == 0)
-            return;
-        await ScenarioRun.RunAllAsync(runs, runs[0].Client, version, Path.Combine(Transcripts, $"{version}"), (run, results) =>
+        await ScenarioRun.RunAllAsync(runs, released, Path.Combine(Transcripts, "released"), (run, results) =>
         {
             recording.Set(run.Scenario, run.Variant, results);
             recording.Save(scenarios); // an interrupted run keeps its results

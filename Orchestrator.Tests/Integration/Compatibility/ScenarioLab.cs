@@ -12,17 +12,15 @@ internal sealed class ScenarioLab : IAsyncDisposable
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("swarmnet-compat-");
     private readonly Lab _lab;
     private readonly string _daemon;
-    private readonly Version _release;
     private int _shells;
 
-    private ScenarioLab(Lab lab, string daemon, Version release) => (_lab, _daemon, _release) = (lab, daemon, release);
+    private ScenarioLab(Lab lab, string daemon) => (_lab, _daemon) = (lab, daemon);
 
-    /// <param name="release">the newest release whose commands the daemon has</param>
-    public static async Task<ScenarioLab> StartAsync(ClusterKind kind, string daemon, Version release)
+    public static async Task<ScenarioLab> StartAsync(ClusterKind kind, string daemon)
     {
         // The recordings quote the engine's messages, which differ between the image stores.
         var hosts = kind == ClusterKind.Shared ? await Lab.UpAsync(2, overlay2Hosts: [1, 2]) : await Lab.HostsAsync(3);
-        var lab = new ScenarioLab(hosts, daemon, release);
+        var lab = new ScenarioLab(hosts, daemon);
         try
         {
             if (kind != ClusterKind.None)
@@ -87,7 +85,7 @@ internal sealed class ScenarioLab : IAsyncDisposable
         var script = Path.Combine(folder, "script");
         await File.WriteAllLinesAsync(script,
         [
-            $"CLIENT={Quote(client)} DAEMON={Quote(_daemon)} RELEASE={_release.Minor} CLUSTER={_root.FullName} FOLDER={folder}",
+            $"CLIENT={Quote(client)} DAEMON={Quote(_daemon)} CLUSTER={_root.FullName} FOLDER={folder}",
             $"LAB={_lab.Directory} NET={_lab.Network} lab=({string.Join(' ', _lab.Command.Select(Quote))})",
             $"source {Quote(Path.Combine(Scripts.Folder, "shell.sh"))}",
             .. lines,

@@ -12,7 +12,7 @@ internal sealed record ScenarioRun(Scenario Scenario, string Variant, string Cli
     /// <summary>Runs all of them against clusters of one program, and reports each result under a lock.</summary>
     /// <param name="transcripts">a folder for the unchanged output of all steps</param>
     public static Task RunAllAsync(
-        IEnumerable<ScenarioRun> runs, string daemon, Version release, string transcripts,
+        IEnumerable<ScenarioRun> runs, string daemon, string transcripts,
         Action<ScenarioRun, OrderedDictionary<string, StepResult>> report)
     {
         Directory.CreateDirectory(transcripts);
@@ -24,7 +24,7 @@ internal sealed record ScenarioRun(Scenario Scenario, string Variant, string Cli
         {
             foreach (var group in queue.GroupBy(run => run.Scenario.Cluster == ClusterKind.Shared ? null : run))
             {
-                await using var lab = await ScenarioLab.StartAsync(group.First().Scenario.Cluster, daemon, release);
+                await using var lab = await ScenarioLab.StartAsync(group.First().Scenario.Cluster, daemon);
                 foreach (var run in group)
                 {
                     var results = await lab.RunAsync(run, transcripts);

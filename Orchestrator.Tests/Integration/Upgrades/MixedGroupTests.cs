@@ -3,7 +3,7 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>Managers of the last release, which has its own Raft algorithm, in one group with managers of this version.</summary>
+/// <summary>Managers of the previous release in one group with managers of this version.</summary>
 [Category("Long")]
 internal sealed class MixedGroupTests
 {
@@ -12,7 +12,7 @@ internal sealed class MixedGroupTests
     [Test]
     public async Task Either_version_leads_at_each_step_of_an_upgrade()
     {
-        var released = ReleasedVersion.Require(ReleasedVersion.Fifth);
+        var released = ReleasedVersion.Require(ReleasedVersion.Previous);
         await using var group = await ChaosGroup.StartAsync(default, SnapshotEntries, program: released);
         var history = new History("mixed");
         foreach (var turns in history.Turns)

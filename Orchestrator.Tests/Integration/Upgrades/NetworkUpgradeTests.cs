@@ -6,13 +6,10 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>Traffic between nodes of a release and of this version. Host I runs the service webI.</summary>
-[TestFixture("docker", ReleasedVersion.Fifth, false)]
-[TestFixture("docker", ReleasedVersion.Second, false, Category = "Long")]
-[TestFixture("process", ReleasedVersion.Second, false, Category = "Long")]
-[TestFixture("process", ReleasedVersion.Third, true, Category = "Long")]
+/// <summary>Traffic between nodes of the previous release and of this version. Host I runs the service webI.</summary>
+[TestFixture("docker", false), TestFixture("process", true, Category = "Long")]
 [Category("Lab"), NonParallelizable]
-internal sealed class NetworkUpgradeTests(string runtime, string release, bool encrypts)
+internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
 {
     private static readonly int[] Hosts = [1, 2, 3];
 
@@ -25,7 +22,7 @@ internal sealed class NetworkUpgradeTests(string runtime, string release, bool e
     {
         var wireGuard = encrypts ? WireGuardGo.Require() : "";
         _cluster = await LabCluster.StartAsync(
-            ClientKind.Swarmnet, Hosts.Length, runtime, program: ReleasedVersion.Require(release),
+            ClientKind.Swarmnet, Hosts.Length, runtime, program: ReleasedVersion.Require(ReleasedVersion.Previous),
             configure: (_, setup) => setup with { Environment = setup.Environment.Add("SWARMNET_WIREGUARD", wireGuard) });
         await _cluster.MustAsync("network create -d overlay --subnet 10.20.1.0/24 --ipv6 --subnet fd20:1::/64 app");
         foreach (var host in Hosts)
@@ -46,7 +43,7 @@ internal sealed class NetworkUpgradeTests(string runtime, string release, bool e
         await WaitForAllPathsAsync("before the upgrade");
         var tasks = await TasksAsync();
         if (encrypts)
-            await PrepareHostsAsync();
+            await CountUnencryptedPacketsAsync();
 
         await UpgradeUnderLoadAsync(2);
         await WaitForAllPathsAsync("with an old manager and an upgraded worker");
@@ -62,13 +59,12 @@ internal sealed class NetworkUpgradeTests(string runtime, string release, bool e
         await UpgradeUnderLoadAsync(3);
         await WaitForAllPathsAsync("after the upgrade");
         if (encrypts)
-            await AssertHostsAsync();
+            await AssertNoUnencryptedPacketAsync();
     }
 
-    /// <summary>Hosts count the VXLAN packets that leave unencrypted. Host 2 routes all link-local addresses.</summary>
-    private async Task PrepareHostsAsync()
+    /// <summary>Hosts count the VXLAN packets that leave unencrypted.</summary>
+    private async Task CountUnencryptedPacketsAsync()
     {
-        await OnHostAsync(2, "ip route add 169.254.0.0/16 dev eth0 metric 100");
         foreach (var host in Hosts)
             await OnHostAsync(host, """
                 nft 'table inet plain { chain out { type filter hook postrouting priority 400
@@ -76,17 +72,10 @@ internal sealed class NetworkUpgradeTests(string runtime, string release, bool e
                 """);
     }
 
-    private async Task AssertHostsAsync()
+    private async Task AssertNoUnencryptedPacketAsync()
     {
-        await Eventually.Get(
-            "only the own link-local route on host2",
-            () => OnHostAsync(2, "ip route show table all root 169.254.0.0/16"), routes => !routes.Contains("dev sn"));
-        await WaitForAllPathsAsync("without the former addresses");
         foreach (var host in Hosts)
-        {
-            Assert.That(await OnHostAsync(host, "ip route show table all root 169.254.0.0/18"), Is.Empty);
             Assert.That(await OnHostAsync(host, "nft list table inet plain"), Does.Contain("counter packets 0 "));
-        }
     }
 
     private async Task<string> OnHostAsync(int host, string script) =>

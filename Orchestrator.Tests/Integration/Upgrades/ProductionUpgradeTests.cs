@@ -4,11 +4,9 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>Upgrades three managers that have a domain, a pod and backups. The volumes are on host3.</summary>
-[TestFixture(ReleasedVersion.Third, Category = "Long"), TestFixture(ReleasedVersion.Fourth, Category = "Long")]
-[TestFixture(ReleasedVersion.Fifth)]
+/// <summary>Upgrades three managers host by host, with a domain, a pod and backups. The volumes are on host3.</summary>
 [Category("Lab"), NonParallelizable]
-internal sealed class ProductionUpgradeTests(string release)
+internal sealed class ProductionUpgradeTests
 {
     private const string Domain = "site.lab.test";
 
@@ -24,7 +22,7 @@ internal sealed class ProductionUpgradeTests(string release)
         if (Programs.Find("restic") is null)
             Assert.Ignore("needs restic");
         _cluster = await LabCluster.StartAsync(
-            ClientKind.Swarmnet, Hosts.Length, program: ReleasedVersion.Require(release));
+            ClientKind.Swarmnet, Hosts.Length, program: ReleasedVersion.Require(ReleasedVersion.Previous));
         await _cluster.PromoteAllAsync();
         var password = Path.Combine(_cluster.Manager.Scratch, "password");
         await File.WriteAllTextAsync(password, "correct horse");
@@ -49,6 +47,7 @@ internal sealed class ProductionUpgradeTests(string release)
         await ScheduleAsync("*/15 * * * * *");
         await Task.WhenAll(Hosts.Select(WaitForDomainAsync));
         var containers = await _cluster.AllContainersAsync();
+        var tasks = await RunningTasksAsync();
         await using var load = SteadyLoad.Start(Lab.Client, Hosts.Select(host => Lab.At(host, 80)), 20, host: Domain);
 
         foreach (var host in Hosts)
@@ -62,6 +61,7 @@ internal sealed class ProductionUpgradeTests(string release)
         Assert.That(result.Failures, Is.Empty);
         Assert.That(result.Answers.Keys, Is.EqualTo(new[] { "ok" }));
         Assert.That(await _cluster.AllContainersAsync(), Is.EqualTo(containers), "an upgrade restarts no container");
+        Assert.That(await RunningTasksAsync(), Is.EquivalentTo(tasks), "an upgrade replaces no task");
 
         await ScheduleAsync("");
         await CheckRestoreAsync("db");
@@ -70,6 +70,9 @@ internal sealed class ProductionUpgradeTests(string release)
     }
 
     private async Task<string> RunAsync(params string[] arguments) => (await _cluster.RunAsync(arguments)).Succeeded();
+
+    private async Task<(string Task, string Container, int Pid)[]> RunningTasksAsync() =>
+        [.. (await _cluster.Api.RunningAsync()).Select(task => (task.Id, task.ContainerId, task.Pid))];
 
     private async Task CreateAsync(string name, string flags, int replicas = 1)
     {

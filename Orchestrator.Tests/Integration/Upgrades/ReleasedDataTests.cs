@@ -2,22 +2,23 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Orchestrator.Core.Security;
 using Orchestrator.Tests.Integration.Chaos;
-using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>Data stored by a released version opens without loss and gains this version's features.</summary>
-[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second), TestFixture(ReleasedVersion.Third)]
-[TestFixture(ReleasedVersion.Fourth), TestFixture(ReleasedVersion.Fifth)]
-internal sealed class ReleasedDataTests(string release)
+/// <param name="commit">names the folder of the data</param>
+/// <param name="minor">the release is version 0.MINOR</param>
+[TestFixture("34b414c", 1), TestFixture("e38a8a5", 2), TestFixture("869349d", 3)]
+[TestFixture("a9e4400", 4), TestFixture("ed24a97", 5), TestFixture("dab402b", 6)]
+internal sealed class ReleasedDataTests(string commit, int minor)
 {
-    private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release);
+    private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", commit);
     private DaemonProcess _daemon = null!;
     private Lab? _lab;
 
-    private bool IsFirst => release == ReleasedVersion.First;
+    private bool IsFirst => minor == 1;
 
-    private bool HasFacts => release is not (ReleasedVersion.First or ReleasedVersion.Second);
+    private bool HasFacts => minor >= 3;
 
     /// <summary>Services with networks change their host, so they get a lab host.</summary>
     [SetUp]
@@ -54,10 +55,12 @@ internal sealed class ReleasedDataTests(string release)
         var shown = await _daemon.Api.ReadAsync($"/nodes/{(string)node["ID"]!}");
         Assert.That(Missing(node["Spec"]!, shown["Spec"], "Spec"), Is.Empty);
         await _daemon.Api.WaitRunningAsync("web", IsFirst ? 3 : 2);
-        if (release == ReleasedVersion.Second)
+        if (minor == 2)
             await Eventually.True("a process for each of the 9 tasks", () => _daemon.TaskProcesses().Length == 9);
         if (HasFacts)
             await CheckNodeDataAsync();
+        if (minor >= 6)
+            await CheckOneShotAsync();
         (await _daemon.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = 4)).Succeeded();
         await _daemon.Api.WaitRunningAsync("web", 4);
         await CheckSecretsAsync();
@@ -111,10 +114,31 @@ internal sealed class ReleasedDataTests(string release)
             networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
         if (HasFacts)
             await CheckFactsAsync();
-        if (release == ReleasedVersion.Fifth)
+        if (minor >= 5)
             await Eventually.Get("the task that cannot be placed",
                 () => _daemon.SwarmnetAsync("service", "ps", "--no-trunc", "unplaced"),
                 tasks => tasks.Output.Contains("no suitable node", StringComparison.Ordinal));
+        if (minor >= 6)
+            await CheckClaimAndStackAsync();
+    }
+
+    private async Task CheckClaimAndStackAsync()
+    {
+        var secondWriter = await _daemon.SwarmnetAsync("service", "scale", "-d", "claimed=2");
+        Assert.That(secondWriter.ExitCode, Is.Not.Zero);
+        Assert.That(secondWriter.Errors, Does.Contain("volume claim, which allows a single writer"));
+        Assert.That((await _daemon.Api.TasksAsync("ledger_migrate")).Select(task => task.State),
+            Is.EqualTo(new[] { "complete" }));
+    }
+
+    /// <summary>The dependent starts again, and its completed one-shot does not.</summary>
+    private async Task CheckOneShotAsync()
+    {
+        await Eventually.Get("the one-shot's dependent", () => _daemon.SwarmnetAsync("exec", "ledger_app", "true"),
+            result => result.ExitCode == 0);
+        var runs = Directory.GetFiles(Path.Combine(_daemon.DataDirectory, "volumes"), "runs", SearchOption.AllDirectories);
+        Assert.That(await File.ReadAllLinesAsync(runs.Single()), Is.EqualTo(new[] { "ran" }));
+        Assert.That(await _daemon.Api.TasksAsync("ledger_migrate"), Has.Length.EqualTo(1));
     }
 
     private async Task CheckFactsAsync()
@@ -164,7 +188,7 @@ internal sealed class ReleasedDataTests(string release)
         Assert.That(versions.Select(secret => Encoding.UTF8.GetString(secret.Data.Span).Trim()), Is.EqualTo(new[] { "first", "second" }));
         var token = AccessToken.TryParse((await ReadAsync("ui-token")).Trim())!;
         var stored = state.WebUiTokens[token.Id];
-        var year = release == ReleasedVersion.Fifth ? 2028 : 2027;
+        var year = minor >= 5 ? 2028 : 2027;
         Assert.That((token.Matches(stored.Digest), stored.IsReadOnly, stored.ExpiresAt.Year),
             Is.EqualTo((true, true, year)));
     }

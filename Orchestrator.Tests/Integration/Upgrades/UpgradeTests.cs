@@ -4,10 +4,8 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>Upgrades real daemons from a released version to this one, host by host, while clients write.</summary>
-[TestFixture(ReleasedVersion.First, Category = "Long"), TestFixture(ReleasedVersion.Second, Category = "Long")]
-[TestFixture(ReleasedVersion.Fifth)]
-internal sealed class UpgradeTests(string release)
+/// <summary>Upgrades real daemons from the previous release to this one, host by host, while clients write.</summary>
+internal sealed class UpgradeTests
 {
     /// <summary>Low enough that a returning manager gets a snapshot, even an older one from a newer leader.</summary>
     private const int SnapshotEntries = 100;
@@ -17,11 +15,8 @@ internal sealed class UpgradeTests(string release)
     private readonly List<string> _nodes = [];
     private string _released = "";
 
-    /// <summary>Pods are the new feature that the tests request. Later releases differ only in their format.</summary>
-    private bool LacksPods => release is ReleasedVersion.First or ReleasedVersion.Second;
-
     [SetUp]
-    public void Begin() => _released = ReleasedVersion.Require(release);
+    public void Begin() => _released = ReleasedVersion.Require(ReleasedVersion.Previous);
 
     [TearDown]
     public async Task EndAsync()
@@ -43,7 +38,7 @@ internal sealed class UpgradeTests(string release)
         chance.Shuffle(order);
         await TestContext.Out.WriteLineAsync($"in the order {string.Join(' ', order.Select(NameOf))}");
         await _managers[0].Api.CreateAsync(ServiceSpecs.Web("web", 4));
-        var before = await _managers[0].Api.WaitRunningAsync("web", 4);
+        var before = await RunningAsync();
         var history = new History($"upgrade{seed}");
         foreach (var turns in history.Turns)
             await _managers[0].Api.CreateAsync(Registers.First(turns.Name));
@@ -58,58 +53,33 @@ internal sealed class UpgradeTests(string release)
                 await RestartAsync(host, Programs.Swarmnet, chance);
                 if (Old().Length == 1)
                     await StepBackAsync(host, chance);
-                if (LacksPods)
-                    await RefuseNewFeatureAsync(host);
-                if (_managers.Contains(host))
-                    await CheckFormatAsync(host);
-                Assert.That(await RunningAsync(), Is.EquivalentTo(before.Select(task => task.Pid)), "tasks notice nothing");
+                Assert.That(await RunningAsync(), Is.EquivalentTo(before), "tasks notice nothing");
                 await ReadLogsOnEveryManagerAsync();
             }
-            if (LacksPods)
-                await HasNewFeatureAsync();
             await history.ProgressAsync(20, "all are upgraded");
             await load.StopAsync();
         }
-        Assert.That(await RunningAsync(), Is.EquivalentTo(before.Select(task => task.Pid)), "tasks notice nothing");
+        Assert.That(await RunningAsync(), Is.EquivalentTo(before), "tasks notice nothing");
         await CheckAsync(history);
     }
 
-    [Test]
-    public async Task A_host_of_the_old_version_is_a_worker_of_a_newer_cluster_but_no_manager()
+    [TestCase("Manager"), TestCase("Worker", Category = "Long")]
+    public async Task A_host_of_the_previous_release_joins_a_newer_cluster_and_runs_tasks(string role)
     {
         await using var manager = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "new1" });
         var address = await manager.InitAsync(spec: SlowHeartbeats());
         var tokens = (await manager.Api.ReadAsync("/swarm"))["JoinTokens"]!;
         await using var old = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "old1", Program = _released });
-        var refused = await old.JoinWithRetriesAsync((string)tokens["Manager"]!, address);
-        Assert.That(refused.ExitCode, Is.Not.Zero);
-        Assert.That(refused.Errors, Does.Contain("install the leader's version ("), refused.ToString());
-        (await old.JoinWithRetriesAsync((string)tokens["Worker"]!, address)).Succeeded();
+        (await old.JoinWithRetriesAsync((string)tokens[role]!, address)).Succeeded();
+        await manager.WaitReachableAsync(role == "Manager" ? 2 : 1);
         // A join returns before the node has its session.
         await Eventually.Get("two ready nodes", () => manager.Api.ReadAsync("/nodes"),
             nodes => nodes.AsArray().Count(node => (string?)node!["Status"]!["State"] == "ready") == 2);
         await manager.Api.CreateAsync(ServiceSpecs.Web("web", 4));
         var running = await manager.Api.WaitRunningAsync("web", 4);
         Assert.That(running.Select(task => task.NodeId).Distinct().Count(), Is.EqualTo(2));
-        var measured = release == ReleasedVersion.First ? 2 : 4; // the first release reports no statistics
-        await Eventually.Get($"statistics of {measured} tasks", () => manager.Api.ReadAsync("/swarmnet/v1/usage"),
-            usage => usage["Tasks"]!.AsArray().Count(task => (long?)task!["Use"]?["MemoryBytes"] > 0) == measured);
-        if (!LacksPods)
-            return;
-
-        var pod = PodService(1);
-        pod["TaskTemplate"]!["Placement"] = new JsonObject { ["Constraints"] = new JsonArray("node.hostname==old1") };
-        await manager.Api.CreateAsync(pod);
-        await Eventually.Get("a pod that waits for an upgrade", () => manager.Api.GetAsync("/tasks"),
-            tasks => tasks.Body.Contains("swarmnet is too old on 1 node", StringComparison.Ordinal));
-    }
-
-    private static JsonObject PodService(int replicas)
-    {
-        var service = ServiceSpecs.Service("pod", replicas, "sleep", "1");
-        service["TaskTemplate"]!["Pod"] = JsonNode.Parse(
-            """{"Containers":[{"Name":"setup","Kind":"init","ContainerSpec":{"Image":"true"}}]}""");
-        return service;
+        await Eventually.Get("statistics of all tasks", () => manager.Api.ReadAsync("/swarmnet/v1/usage"),
+            usage => usage["Tasks"]!.AsArray().Count(task => (long?)task!["Use"]?["MemoryBytes"] > 0) == 4);
     }
 
     /// <summary>A host that starts slowly on a busy machine must not be marked down and lose its tasks.</summary>
@@ -121,7 +91,8 @@ internal sealed class UpgradeTests(string release)
 
     private bool IsLastOld(DaemonProcess host) => Old() is [var last] && last == host;
 
-    private async Task<int[]> RunningAsync() => [.. (await _managers[0].Api.WaitRunningAsync("web", 4)).Select(task => task.Pid)];
+    private async Task<(string Task, int Pid)[]> RunningAsync() =>
+        [.. (await _managers[0].Api.WaitRunningAsync("web", 4)).Select(task => (task.Id, task.Pid))];
 
     private async Task ReadLogsOnEveryManagerAsync()
     {
@@ -186,60 +157,11 @@ internal sealed class UpgradeTests(string release)
         await StartAgainAsync(old, _released);
     }
 
-    /// <summary>Downgrades the host and upgrades it again. This works while an older manager remains.</summary>
+    /// <summary>Downgrades the host and upgrades it again.</summary>
     private async Task StepBackAsync(DaemonProcess host, Random chance)
     {
         await RestartAsync(host, _released, chance);
         await RestartAsync(host, Programs.Swarmnet, chance);
-    }
-
-    /// <summary>The cluster's format rises with the last manager, and no earlier.</summary>
-    private async Task CheckFormatAsync(DaemonProcess upgraded)
-    {
-        var expectsNewFormat = Old().Length == 0;
-        await Eventually.Get(expectsNewFormat ? "the new format" : "the release's format",
-            () => upgraded.Api.ReadAsync("/swarmnet/v1/features"),
-            features => JsonNode.DeepEquals(features["ClusterFormat"], features["Format"]) == expectsNewFormat);
-    }
-
-    /// <summary>New features are refused, naming the older managers once the others have queried them.</summary>
-    private async Task RefuseNewFeatureAsync(DaemonProcess target)
-    {
-        if (Old() is not { Length: > 0 } old || !_managers.Contains(target))
-            return;
-        var refused = await Eventually.Get(
-            $"a refusal that names {string.Join(" and ", old.Select(NameOf))}", () => UseNewFeatureAsync(target),
-            answer => answer.Status == 503 && answer.Message.Contains("older version", StringComparison.Ordinal)
-                && old.All(manager => answer.Message.Contains($"{NameOf(manager)} (", StringComparison.Ordinal)));
-        Assert.That(refused.Message, Does.Match("^(networks|services with NoNewPrivileges) are not available yet"));
-        Assert.That((await target.Api.PostAsync("/services/create", PodService(0))).Message,
-            Does.StartWith("init containers and sidecars are not available yet").And.Contain(NameOf(old[0])));
-    }
-
-    private async Task HasNewFeatureAsync()
-    {
-        var clock = System.Diagnostics.Stopwatch.StartNew();
-        await Eventually.Get("the new feature", () => UseNewFeatureAsync(_managers[0]), answer => answer.Status == 201);
-        await _managers[0].Api.CreateAsync(PodService(0));
-        await TestContext.Out.WriteLineAsync($"the level rose within {clock.Elapsed.TotalSeconds:0.0} s");
-        foreach (var manager in _managers)
-        {
-            var names = (await manager.Api.ReadAsync("/networks")).AsArray().Select(network => (string)network!["Name"]!);
-            if (release == ReleasedVersion.First)
-                Assert.That(names, Is.SupersetOf((string[])["ingress", "my_net"]));
-            else
-                Assert.That((await manager.Api.GetAsync("/services/confined")).Body, Does.Contain("\"NoNewPrivileges\":true"));
-        }
-    }
-
-    /// <summary>Creates an object that the released version cannot read.</summary>
-    private Task<ApiAnswer> UseNewFeatureAsync(DaemonProcess manager)
-    {
-        if (release == ReleasedVersion.First)
-            return manager.Api.PostAsync("/networks/create", new JsonObject { ["Name"] = "my_net", ["Driver"] = "overlay" });
-        var service = ServiceSpecs.Service("confined", 0, "sleep", "1");
-        service["TaskTemplate"]!["ContainerSpec"]!["Privileges"] = new JsonObject { ["NoNewPrivileges"] = true };
-        return manager.Api.PostAsync("/services/create", service);
     }
 
     /// <summary>Checks that no acknowledged write is lost and that all managers have the same state.</summary>

@@ -1,15 +1,10 @@
 namespace Orchestrator.Tests.Support.Compatibility;
 
-/// <summary>An entry of <c>allowed-differences.txt</c>, for one release. That file describes its format.</summary>
+/// <summary>An entry of <c>allowed-differences.txt</c>, for one client. That file describes its format.</summary>
 /// <param name="Variants">empty for every variant of the scenario</param>
 internal sealed record AllowedDifference(
-    string Release, string Scenario, ImmutableArray<string> Variants, string Field, string Step)
+    string Client, string Scenario, ImmutableArray<string> Variants, string Field, string Step)
 {
-    /// <summary>Replaces the scenario's name in the entry of a difference that no script can show.</summary>
-    public const string Untested = "-";
-
-    private static readonly string[] Reasons = ["corrects: ", "restores: ", "conflict: ", "unrepaired: "];
-
     public static List<AllowedDifference> Load() =>
         Parse(File.ReadAllText(Path.Combine(Scripts.Folder, "allowed-differences.txt")));
 
@@ -19,24 +14,25 @@ internal sealed record AllowedDifference(
         var hasReason = false;
         foreach (var line in text.Split('\n').Where(line => !line.StartsWith('#') && !line.StartsWith(' ')))
         {
-            if (line.Length == 0 || Reasons.Any(reason => line.StartsWith(reason, StringComparison.Ordinal)))
+            if (line.Length == 0 || line.StartsWith("reason: ", StringComparison.Ordinal))
             {
                 hasReason = line.Length > 0;
                 continue;
             }
-            if (!hasReason || line.Split(" | ", 4) is not [var releases, var scenario, var field, var step])
-                throw new FormatException($"expected a reason, then RELEASES | SCENARIO | FIELD | STEP: {line}");
+            if (!hasReason || line.Split(" | ", 4) is not [var clients, var scenario, var field, var step])
+                throw new FormatException($"expected a reason, then CLIENTS | SCENARIO | FIELD | STEP: {line}");
             var words = scenario.Split(' ');
-            entries.AddRange(releases.Split(' ').Select(release => new AllowedDifference(release, words[0], [.. words[1..]], field, step)));
+            entries.AddRange(clients.Split(' ')
+                .Select(client => new AllowedDifference(client, words[0], [.. words[1..]], field, step)));
         }
         return entries;
     }
 
-    public bool Covers(string release, string scenario, string variant) =>
-        Release == release && Scenario == scenario && (Variants.IsEmpty || Variants.Contains(variant));
+    public bool Covers(string client, string scenario, string variant) =>
+        Client == client && Scenario == scenario && (Variants.IsEmpty || Variants.Contains(variant));
 
     public bool Allows(Finding finding) =>
-        Covers(finding.Release, finding.Scenario, finding.Variant) && Step == finding.Step && Field == finding.Difference.Field;
+        Covers(finding.Client, finding.Scenario, finding.Variant) && Step == finding.Step && Field == finding.Difference.Field;
 
-    public override string ToString() => $"{Release} | {string.Join(' ', Variants.Prepend(Scenario))} | {Field} | {Step}";
+    public override string ToString() => $"{Client} | {string.Join(' ', Variants.Prepend(Scenario))} | {Field} | {Step}";
 }

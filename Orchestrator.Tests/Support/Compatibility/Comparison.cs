@@ -1,18 +1,18 @@
 namespace Orchestrator.Tests.Support.Compatibility;
 
-/// <summary>A result on which a script for a release could rely, and which has changed.</summary>
+/// <summary>A result on which a script for the previous release could rely, and which has changed.</summary>
 /// <param name="Field"><c>exit</c>, <c>output</c>, a JSON path, <c>columns</c>, <c>rows</c> or the heading of a column</param>
 internal sealed record Difference(string Field, string Old, string New);
 
 /// <summary>A difference between a recording and a run of its scenario.</summary>
-/// <param name="Release">the recording's version, with the suffix <c>-client</c> if that release's client ran</param>
-internal sealed record Finding(string Release, string Scenario, string Variant, string Step, Difference Difference)
+/// <param name="Client"><c>new</c>, or <c>old</c> if the previous release's client ran</param>
+internal sealed record Finding(string Client, string Scenario, string Variant, string Step, Difference Difference)
 {
     public string Errors { get; init; } = "";
 
     /// <summary>The first line is an entry for the allowed differences.</summary>
     public override string ToString() =>
-        $"{Release} | {Scenario} {Variant} | {Difference.Field} | {Step}\n    was: {Difference.Old}\n    now: {Difference.New}"
+        $"{Client} | {Scenario} {Variant} | {Difference.Field} | {Step}\n    was: {Difference.Old}\n    now: {Difference.New}"
         + (Difference.Field == "exit" && Errors.Length > 0 ? $"\n    {Errors}" : "");
 }
 
@@ -25,11 +25,11 @@ internal static class Comparison
     private const string Missing = "(missing)";
 
     public static IEnumerable<Finding> Compare(
-        string release, Scenario scenario, string variant,
+        string client, Scenario scenario, string variant,
         IReadOnlyDictionary<string, StepResult> old, IReadOnlyDictionary<string, StepResult> now) =>
-        scenario.Steps.Where(step => old.ContainsKey(step.Key)).SelectMany(step =>
+        scenario.Steps.SelectMany(step =>
             Compare(step.Kind, old[step.Key], now[step.Key]).Select(difference =>
-                new Finding(release, scenario.Name, variant, step.Key, difference) { Errors = now[step.Key].Errors }));
+                new Finding(client, scenario.Name, variant, step.Key, difference) { Errors = now[step.Key].Errors }));
 
     public static IEnumerable<Difference> Compare(StepKind kind, StepResult old, StepResult now)
     {

@@ -1,40 +1,37 @@
 using System.Globalization;
+using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Tests.Support.Compatibility;
 
 /// <summary>
-/// The results of a release, in one file for each script. <c>==</c> starts a scenario and names its variants, <c>$</c>
-/// starts a step, <c>?</c> is an exit code other than 0, and <c>&gt;</c> is a line of output. <c>@</c> starts the result
-/// of variants that differ from the first.
+/// The results of the previous release, in one file for each script. <c>==</c> starts a scenario and names its
+/// variants, <c>$</c> starts a step, <c>?</c> is an exit code other than 0, and <c>&gt;</c> is a line of output.
+/// <c>@</c> starts the result of variants that differ from the first.
 /// </summary>
 internal sealed class Recording
 {
+    private static readonly string Folder = Path.Combine(Scripts.Folder, "recorded", UpgradeGate.PreviousRelease);
+
     private readonly Dictionary<(string Scenario, string Variant), OrderedDictionary<string, StepResult>> _runs = [];
 
-    private Recording(Release release) => Release = release;
-
-    public Release Release { get; }
-
-    private string Folder => Path.Combine(Scripts.Folder, "recorded", Release.ToString());
-
-    public static Recording Load(Release release)
+    public static Recording Load()
     {
-        var recording = new Recording(release);
-        foreach (var path in Directory.Exists(recording.Folder) ? Directory.GetFiles(recording.Folder) : [])
+        var recording = new Recording();
+        foreach (var path in Directory.Exists(Folder) ? Directory.GetFiles(Folder) : [])
             recording.Read(File.ReadLines(path));
         return recording;
     }
 
-    /// <summary>The results by the keys of their steps; null if the release did not run this variant.</summary>
+    /// <summary>The results by the keys of their steps; null if this variant is not recorded.</summary>
     public IReadOnlyDictionary<string, StepResult>? Find(Scenario scenario, string variant) =>
         _runs.GetValueOrDefault((scenario.Name, variant));
 
     public void Set(Scenario scenario, string variant, IEnumerable<KeyValuePair<string, StepResult>> results) =>
         _runs[(scenario.Name, variant)] = new(results);
 
-    /// <summary>The variants that the release can run, but whose recorded steps are not those of the script.</summary>
-    public IEnumerable<string> OutdatedVariants(Scenario scenario) => scenario.VariantsOf(Release.Version).Where(variant =>
-        Find(scenario, variant)?.Keys.SequenceEqual(scenario.For(Release.Version).Steps.Select(step => step.Key)) != true);
+    /// <summary>The variants whose recorded steps are not those of the script.</summary>
+    public IEnumerable<string> OutdatedVariants(Scenario scenario) => scenario.Variants.Where(variant =>
+        Find(scenario, variant)?.Keys.SequenceEqual(scenario.Steps.Select(step => step.Key)) != true);
 
     public void Save(IEnumerable<Scenario> scenarios)
     {
@@ -50,11 +47,11 @@ internal sealed class Recording
 
     private IEnumerable<string> Format(Scenario scenario)
     {
-        var variants = scenario.VariantsOf(Release.Version).Except(OutdatedVariants(scenario)).ToArray();
+        var variants = scenario.Variants.Except(OutdatedVariants(scenario)).ToArray();
         if (variants.Length == 0)
             yield break;
         yield return $"== {scenario.Name} {string.Join(' ', variants)}";
-        foreach (var step in scenario.For(Release.Version).Steps)
+        foreach (var step in scenario.Steps)
         {
             yield return $"$ {step.Key}";
             foreach (var same in variants.GroupBy(variant => Format(_runs[(scenario.Name, variant)][step.Key])))

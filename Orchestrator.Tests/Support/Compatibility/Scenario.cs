@@ -39,34 +39,24 @@ internal enum ClusterKind
 }
 
 /// <param name="Key">identifies the step within its scenario, in recordings and in the allowed differences</param>
-/// <param name="Since">the first release that runs the step</param>
-internal sealed record Step(string Key, StepKind Kind, string Command, Version Since);
+internal sealed record Step(string Key, StepKind Kind, string Command);
 
 /// <summary>Steps that run in one shell, and do not depend on another scenario.</summary>
 /// <param name="Topic">the name of the script's file</param>
-/// <param name="Since">the first release that runs the scenario</param>
-internal sealed record Scenario(string Name, string Topic, Version Since)
+internal sealed record Scenario(string Name, string Topic)
 {
     /// <summary>Over the Unix socket or TLS, in <c>default</c> or in the namespace <c>team</c>.</summary>
     public static readonly ImmutableArray<string> AllVariants = ["local", "remote", "local-ns", "remote-ns"];
-
-    private static readonly Version FirstWithUsers = new(0, 3);
 
     public ClusterKind Cluster { get; init; }
 
     public ImmutableArray<string> Variants { get; init; } = AllVariants;
 
-    /// <summary>The variants that CI runs with today's client.</summary>
+    /// <summary>The variants that CI runs with the current client.</summary>
     public ImmutableArray<string> CiVariants { get; init; } = [];
 
-    /// <summary>The variants that CI runs with the last release's client.</summary>
+    /// <summary>The variants that CI runs with the previous release's client.</summary>
     public ImmutableArray<string> CiOldClientVariants { get; init; } = [];
 
     public ImmutableArray<Step> Steps { get; init; } = [];
-
-    public IEnumerable<string> VariantsOf(Version release) =>
-        Variants.Where(variant => release >= Since && (variant == "local" || release >= FirstWithUsers));
-
-    /// <summary>The scenario without the steps that are newer than the release.</summary>
-    public Scenario For(Version release) => this with { Steps = [.. Steps.Where(step => release >= step.Since)] };
 }

@@ -29,7 +29,7 @@ internal static class Scripts
                 continue;
             }
             var scenario = scenarios[^1];
-            var step = ParseStep(line, scenario.Since, lines);
+            var step = ParseStep(line, lines);
             var repeats = scenario.Steps.Count(other => other.Kind == step.Kind && other.Command == step.Command);
             scenarios[^1] = scenario with
             {
@@ -37,13 +37,13 @@ internal static class Scripts
             };
         }
         return scenarios.ConvertAll(scenario => scenario.Cluster == ClusterKind.Shared
-            ? scenario with { Steps = scenario.Steps.Add(ParseStep("run clean_up", scenario.Since, lines)) }
+            ? scenario with { Steps = scenario.Steps.Add(ParseStep("run clean_up", lines)) }
             : scenario);
     }
 
-    private static Scenario ParseHeader(string topic, string[] words) => words[3..]
+    private static Scenario ParseHeader(string topic, string[] words) => words[2..]
         .Select(word => word.Split('='))
-        .Aggregate(new Scenario(words[1], topic, Version.Parse(words[2])), (scenario, option) => option switch
+        .Aggregate(new Scenario(words[1], topic), (scenario, option) => option switch
         {
             ["cluster", var kind] => scenario with { Cluster = Enum.Parse<ClusterKind>(kind, ignoreCase: true) },
             ["in", var variants] => scenario with { Variants = [.. variants.Split(',')] },
@@ -52,23 +52,21 @@ internal static class Scripts
             _ => throw new FormatException($"scenario {scenario.Name} has the unknown option {option[0]}"),
         });
 
-    private static Step ParseStep(string line, Version since, Queue<string> following)
+    private static Step ParseStep(string line, Queue<string> following)
     {
         var words = line.Split(' ', 2, StringSplitOptions.TrimEntries);
-        if (words[0].EndsWith('+'))
-            return ParseStep(words[1], Version.Parse(words[0].TrimEnd('+')), following);
         return words[0] == "file"
-            ? ParseFile(words[1], since, following)
-            : new Step($"{words[0]} {words[1]}", Enum.Parse<StepKind>(words[0], ignoreCase: true), words[1], since);
+            ? ParseFile(words[1], following)
+            : new Step($"{words[0]} {words[1]}", Enum.Parse<StepKind>(words[0], ignoreCase: true), words[1]);
     }
 
-    private static Step ParseFile(string name, Version since, Queue<string> following)
+    private static Step ParseFile(string name, Queue<string> following)
     {
         var content = new StringBuilder();
         while (following.TryPeek(out var line) && line[0] == '|')
             content.Append(following.Dequeue()[Math.Min(2, line.Length)..]).Append('\n');
         // The digest makes a recording outdated when the content changes.
         var digest = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content.ToString())))[..8];
-        return new Step($"file {name} {digest}", StepKind.Run, $"write_file {name} <<'END'\n{content}END", since);
+        return new Step($"file {name} {digest}", StepKind.Run, $"write_file {name} <<'END'\n{content}END");
     }
 }

@@ -5,20 +5,11 @@ namespace Orchestrator.Tests.Support.Upgrades;
 /// <summary>The binary of a released version, as <c>scripts/testing/build-releases.sh</c> builds it.</summary>
 internal static class ReleasedVersion
 {
-    /// <summary>The first release: it has no networks, and reads format 4 of the log.</summary>
-    public const string First = "34b414c";
+    /// <summary>Version 0.6, which runs beside the current build.</summary>
+    public const string Previous = "dab402b";
 
-    /// <summary>The second release: it has networks, secrets and jobs, and reads format 9.</summary>
-    public const string Second = "e38a8a5";
-
-    /// <summary>Version 0.3: it has namespaces, domains, pods and volume backups, and reads format 16.</summary>
-    public const string Third = "869349d";
-
-    /// <summary>Version 0.4: it has stack histories, project uploads and role probes, and reads format 17.</summary>
-    public const string Fourth = "a9e4400";
-
-    /// <summary>Version 0.5: it has deployments on the leader and problem events, and reads format 18.</summary>
-    public const string Fifth = "ed24a97";
+    /// <summary>Version 0.2, whose managers must all be stopped for an upgrade. Only long tests may run it.</summary>
+    public const string Outdated = "e38a8a5";
 
     /// <summary>Skips the test if the binary has not been built.</summary>
     public static string Require(string commit)

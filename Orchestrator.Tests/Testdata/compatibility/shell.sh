@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The functions and variables of the compatibility scripts. ScenarioLab sets these variables first:
-#   CLIENT, DAEMON   the programs         RELEASE  the minor version of the newest release whose commands DAEMON has
+#   CLIENT, DAEMON   the programs
 #   CLUSTER          the daemons' folder  FOLDER   this shell's folder
 #   LAB, NET, lab    the lab's folder, the first three bytes of its addresses, and its command
 # shellcheck disable=SC2034,SC2153,SC2154 # the scripts use these variables, and ScenarioLab sets those
@@ -56,7 +56,7 @@ with_context() ( # with_context COMMAND...: through the current context
   "$@"
 )
 
-inside() { # inside SERVICE COMMAND...: through host1's engine, because the first releases have no exec
+inside() { # inside SERVICE COMMAND...: through host1's engine, whatever the client
   # After a failed update, the newest container is an unhealthy one that is about to stop.
   local filters=(--filter "label=com.docker.swarm.service.name=$1" --filter health=healthy --filter health=none)
   engine 1 exec "$(engine 1 ps -q "${filters[@]}" | sed -n 1p)" "${@:2}"
@@ -76,7 +76,7 @@ forget_images() { # removes the tags that a scenario has pushed or built
 start_daemon() { # start_daemon HOST: it ends with the lab
   local options=(--runtime process)
   [[ ! -S $LAB/$1/docker.sock ]] || options=(--runtime docker --docker-host "unix://$LAB/$1/docker.sock")
-  ((RELEASE < 3)) || options+=(--host tcp://0.0.0.0:2376 --hook-addr 0.0.0.0:9324 --plugin-dir "$CLUSTER/plugins"
+  options+=(--host tcp://0.0.0.0:2376 --hook-addr 0.0.0.0:9324 --plugin-dir "$CLUSTER/plugins"
     --min-free-disk 0 --min-free-memory 0 --image-gc-free-disk 0)
   # With the default election timeout, a busy machine makes the leader step down.
   "${lab[@]}" run "$1" "$DAEMON" daemon --data-dir "$CLUSTER/$1" --socket "$CLUSTER/$1.sock" "${options[@]}" \
@@ -139,7 +139,6 @@ start_cluster() { # start_cluster HOSTS
   retry "api /nodes | jq -e 'map(select(.Status.State == \"ready\"
     and .Description.Engine.Labels[\"swarmnet.runtime-error\"] == null)) | length == $1'"
   remove_all "$CLUSTER/1.sock" /nodes '.[] | select(.Status.State != "ready").ID + "?force=1"' # of joins that timed out
-  ((RELEASE >= 3)) || return 0
   admin namespace create team
   admin user create boss --role 'admin:*' --token >"$CLUSTER/token"
   admin access ca >"$CLUSTER/ca.pem"
@@ -156,7 +155,7 @@ start_shared_cluster() {
 
 remove_all() { # remove_all SOCKET PATH FILTER: the objects whose ids the jq filter selects from the list
   local list id
-  list=$(request "$1" "$2") || return 0 # the first release has only services
+  list=$(request "$1" "$2") || return
   [[ $list != '[]' ]] || return 0
   for id in $(jq -r "$3" <<<"$list"); do request "$1" "$2/$id" -X DELETE || return; done
 }
@@ -181,8 +180,8 @@ clean_up() { # removes the workloads that a scenario has left in the shared clus
   done
   volumes=$(for host in 1 2; do request "$LAB/$host/docker.sock" /volumes; done | jq -r '.Volumes[].Name')
   [[ -n $volumes ]] || return 0
-  if ((RELEASE >= 3)); then
-    for name in $(admin -n "$namespace" volume ls -q | sort -u); do retry "admin -n $namespace volume rm --force $name" || return; done
-  fi
+  for name in $(admin -n "$namespace" volume ls -q | sort -u); do
+    retry "admin -n $namespace volume rm --force $name" || return
+  done
   for host in 1 2; do retry "remove_all $LAB/$host/docker.sock /volumes '.Volumes[].Name'" || return; done
 }

@@ -9,11 +9,11 @@ namespace Orchestrator.Tests.Unit.CommandLine;
 
 public sealed class ReleasedFlagsTests
 {
-    [TestCase(ReleasedVersion.Second), TestCase(ReleasedVersion.Third), TestCase(ReleasedVersion.Fourth)]
-    [TestCase(ReleasedVersion.Fifth)]
-    public async Task Every_released_command_and_flag_is_in_the_help(string release)
+    [Test]
+    public async Task Every_command_and_flag_of_the_previous_release_is_in_the_help()
     {
-        var lines = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release, "flags.txt"));
+        var lines = await File.ReadAllLinesAsync(
+            Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", ReleasedVersion.Previous, "flags.txt"));
         var missing = new List<string>();
         foreach (var command in lines.GroupBy(line => line.Split("--")[0].Trim(), line => line.Split(' ')[^1]))
         {

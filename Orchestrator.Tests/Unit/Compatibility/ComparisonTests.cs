@@ -45,21 +45,21 @@ public sealed class ComparisonTests
         Comparison.Compare(StepKind.Text, new StepResult(0, ["data"]), new StepResult(4, [])),
         Is.EqualTo(new[] { new Difference("exit", "0", "4") }));
 
-    [TestCase("0.3", "local", "run a | b", "exit", true)]
-    [TestCase("0.4", "local", "run a | b", "exit", false)]
-    [TestCase("0.3", "remote", "run a | b", "exit", false)]
-    [TestCase("0.3", "local", "run a", "exit", false)]
-    [TestCase("0.3", "local", "run a | b", "output", false)]
-    public void An_entry_allows_only_what_it_names(string release, string variant, string step, string field, bool allowed)
+    [TestCase("new", "local", "run a | b", "exit", true)]
+    [TestCase("old", "local", "run a | b", "exit", false)]
+    [TestCase("new", "remote", "run a | b", "exit", false)]
+    [TestCase("new", "local", "run a", "exit", false)]
+    [TestCase("new", "local", "run a | b", "output", false)]
+    public void An_entry_allows_only_what_it_names(string client, string variant, string step, string field, bool allowed)
     {
-        var entries = AllowedDifference.Parse("corrects: It lost\n  data.\n0.2 0.3 | demo local | exit | run a | b\n");
-        var finding = new Finding(release, "demo", variant, step, new Difference(field, "0", "1"));
+        var entries = AllowedDifference.Parse("reason: It lost\n  data.\nnew | demo local | exit | run a | b\n");
+        var finding = new Finding(client, "demo", variant, step, new Difference(field, "0", "1"));
         Assert.That(entries.Any(entry => entry.Allows(finding)), Is.EqualTo(allowed));
     }
 
     [Test]
     public void An_entry_needs_a_reason() => Assert.Throws<FormatException>(
-        () => AllowedDifference.Parse("corrects: It lost data.\n0.3 | demo | exit | run a\n\n0.3 | demo | exit | run b\n"));
+        () => AllowedDifference.Parse("reason: It lost data.\nnew | demo | exit | run a\n\nnew | demo | exit | run b\n"));
 
     private static string ChangedFields(StepKind kind, string old, string now) => string.Join(' ', Comparison
         .Compare(kind, StepResult.From(kind, 0, old), StepResult.From(kind, 0, now)).Select(difference => difference.Field));

@@ -1,5 +1,4 @@
 using Orchestrator.Tests.Support.Compatibility;
-using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Unit.Compatibility;
 
@@ -7,54 +6,39 @@ public sealed class RecordingTests
 {
     private static readonly ImmutableArray<Scenario> Scenarios = Scripts.Load();
 
+    private static readonly Recording Recorded = Recording.Load();
+
     [Test]
-    public void Every_release_has_recorded_every_step_that_it_can_run()
+    public void Every_step_is_recorded()
     {
         var outdated =
-            from recording in Release.All.Select(Recording.Load)
             from scenario in Scenarios
-            from variant in recording.OutdatedVariants(scenario)
-            select $"{recording.Release} {scenario.Name} {variant}";
-        Assert.That(outdated, Is.Empty, "record them: REWRITE=1 scripts/test.sh --long CompatibilityTests");
+            from variant in Recorded.OutdatedVariants(scenario)
+            select $"{scenario.Name} {variant}";
+        Assert.That(outdated, Is.Empty, "record them: REWRITE=1 scripts/test.sh --all CompatibilityTests");
+    }
+
+    /// <summary>A recorded timeout comes from an overloaded machine, or from a step that waits for nothing.</summary>
+    [Test]
+    public void No_recorded_step_has_timed_out()
+    {
+        const int timeoutExitCode = 124;
+        var failed =
+            from scenario in Scenarios
+            from variant in scenario.Variants.Except(Recorded.OutdatedVariants(scenario))
+            from step in scenario.Steps
+            let exitCode = Recorded.Find(scenario, variant)![step.Key].ExitCode
+            where exitCode == timeoutExitCode || (step.Kind == StepKind.Until && exitCode != 0)
+            select $"{scenario.Name} {variant}: {step.Key}";
+        Assert.That(failed, Is.Empty);
     }
 
     [Test]
-    public void Every_allowed_difference_names_a_recorded_step()
+    public void Every_allowed_difference_names_a_client_and_a_step()
     {
-        var recordings = Release.All.ToDictionary(release => $"{release}", Recording.Load);
-        recordings[$"{Release.Last}-client"] = recordings[$"{Release.Last}"];
-        var unknown = AllowedDifference.Load().Where(entry => entry.Scenario != AllowedDifference.Untested).Where(entry =>
-            !Scenarios.Any(scenario => scenario.Variants.Any(variant => entry.Covers(entry.Release, scenario.Name, variant)
-                && recordings.GetValueOrDefault(entry.Release)?.Find(scenario, variant)?.ContainsKey(entry.Step) == true)));
+        var unknown = AllowedDifference.Load().Where(entry => entry.Client is not ("new" or "old")
+            || !Scenarios.Any(scenario => scenario.Steps.Any(step => step.Key == entry.Step)
+                && scenario.Variants.Any(variant => entry.Covers(entry.Client, scenario.Name, variant))));
         Assert.That(unknown, Is.Empty);
     }
-
-    [TestCase(ReleasedVersion.First)]
-    [TestCase(ReleasedVersion.Second, "prune-with-local-network", "docker-prune-with-local-network")]
-    [TestCase(ReleasedVersion.Third, "built-image-name", "synced-folder", "volume-rm-force-at-zero",
-        "role-that-grants-deployer", "prune-with-local-network", "docker-prune-with-local-network")]
-    public void The_scripts_that_version_0_4_broke_are_found(string commit, params string[] broken) =>
-        AssertBreaks(Load(commit), Load(ReleasedVersion.Fourth), broken);
-
-    [Test]
-    public void The_scripts_that_version_0_5_broke_are_found() => AssertBreaks(
-        Load(ReleasedVersion.Fourth), Load(ReleasedVersion.Fifth), "absolute-path", "unhealthy-database-update",
-        "local-database-file", "push-after-build", "health-check-by-name", "registry-down", "global-pause");
-
-    private static void AssertBreaks(Recording earlier, Recording later, params string[] broken)
-    {
-        var allowed = AllowedDifference.Load();
-        Finding[] breaks =
-        [
-            .. from scenario in Scenarios
-               from variant in scenario.VariantsOf(earlier.Release.Version)
-               from finding in Comparison.Compare(
-                   $"{earlier.Release}", scenario, variant, earlier.Find(scenario, variant)!, later.Find(scenario, variant)!)
-               where !allowed.Any(entry => entry.Allows(finding))
-               select finding,
-        ];
-        Assert.That(breaks.Select(finding => finding.Scenario).Distinct(), Is.EquivalentTo(broken), string.Join('\n', breaks.AsEnumerable()));
-    }
-
-    private static Recording Load(string commit) => Recording.Load(Release.All.Single(release => release.Commit == commit));
 }
