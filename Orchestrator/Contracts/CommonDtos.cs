@@ -15,7 +15,7 @@ public sealed record ErrorDto
     [JsonPropertyName("message")]
     public string? Message { get; set; }
 
-    /// <summary>One of <see cref="ErrorCodes"/>; null from Docker and from servers before version 0.3.</summary>
+    /// <summary>One of <see cref="ErrorCodes"/>; null from Docker.</summary>
     [JsonPropertyName("code")]
     public string? Code { get; set; }
 

@@ -15,6 +15,9 @@ internal sealed record SeenRequest(string Method, string Path, string Query, str
 /// <summary>Serves scripted responses over a real Unix socket. The last response of a route repeats.</summary>
 internal sealed class FakeDaemon : IAsyncDisposable
 {
+    /// <summary>A command that starts with a change requests this first, to learn the daemon's version.</summary>
+    public const string Features = "GET /swarmnet/v1/features";
+
     private readonly string directory = Directory.CreateTempSubdirectory("swarmnet-cli-").FullName;
     private readonly ConcurrentDictionary<string, ConcurrentQueue<(int Status, byte[] Body)>> routes = new();
     private readonly WebApplication application;
@@ -31,6 +34,10 @@ internal sealed class FakeDaemon : IAsyncDisposable
 
     public string Address => "unix://" + SocketPath;
 
+    /// <summary>The header of every response.</summary>
+    public string Server { get; set; } = "swarmnet/0.7.0 (linux)";
+
+    /// <summary>Lacks the requests for <see cref="Features"/>, unless that route is scripted.</summary>
     public ConcurrentQueue<SeenRequest> Seen { get; } = new();
 
     public Action<SeenRequest>? OnRequest { get; set; }
@@ -65,6 +72,12 @@ internal sealed class FakeDaemon : IAsyncDisposable
 
     private async Task AnswerAsync(HttpContext context)
     {
+        context.Response.Headers.Server = Server;
+        if ($"{context.Request.Method} {context.Request.Path}" == Features && !routes.ContainsKey(Features))
+        {
+            await context.Response.WriteAsync("""{"Pods":true,"Format":19,"ClusterFormat":19,"Index":1}""");
+            return;
+        }
         using var reader = new StreamReader(context.Request.Body);
         var seen = new SeenRequest(
             context.Request.Method, context.Request.Path, context.Request.QueryString.ToString(), await reader.ReadToEndAsync())
@@ -81,6 +94,8 @@ internal sealed class FakeDaemon : IAsyncDisposable
         var answer = (Status: 404, Body: "{\"message\":\"page not found\"}"u8.ToArray());
         if (seen.Path.StartsWith("/distribution/", StringComparison.Ordinal))
             answer = (501, "{\"message\":\"no node runs images\"}"u8.ToArray());
+        if (seen.Method == "GET" && seen.Path == "/swarmnet/v1/namespaces")
+            answer = (200, """[{"Name":"default"}]"""u8.ToArray());
         if (routes.TryGetValue($"{seen.Method} {seen.Path}", out var queue))
             answer = queue.Count > 1 && queue.TryDequeue(out var next) ? next : queue.First();
         context.Response.StatusCode = answer.Status;

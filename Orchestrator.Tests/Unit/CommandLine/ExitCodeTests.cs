@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.CommandLine;
 [TestFixture]
 public sealed class ExitCodeTests
 {
-    private const string Service = """{"ID":"svc1","Version":{"Index":1},"Spec":{"Name":"web","Mode":{"Replicated":{"Replicas":1}}}}""";
+    private const string Service = """{"ID":"svc1","Version":{"Index":1},"Rollout":{"State":"pending"},"Spec":{"Name":"web","Mode":{"Replicated":{"Replicas":1}}}}""";
 
     [TestCase(404, "node x not found", 3, "there is no node \"x\"")]
     [TestCase(409, "in use", 4, "in use")]
@@ -16,13 +16,6 @@ public sealed class ExitCodeTests
     [TestCase(500, "boom", 1, "boom")]
     [TestCase(400, "bad", 1, "bad")]
     [TestCase(403, "no", 5, "no")]
-    [TestCase(403, "host is a pre-defined network and cannot be removed", 1, "pre-defined")]
-    [TestCase(503, "This node is not a swarm manager. Use \\\"swarmnet init\\\"", 5, "Start a cluster with")]
-    [TestCase(503, "This node is not a swarm manager. Worker nodes can't be used", 5, "Run the command on a manager")]
-    [TestCase(503, "This node is already part of a swarm. Use x", 4, "swarmnet leave")]
-    [TestCase(503, "You are attempting to leave the swarm. Use `--force`", 4, "swarmnet leave --force")]
-    [TestCase(503, "You are attempting to leave the swarm as a manager. Use `--force`", 4, "swarmnet node demote self")]
-    [TestCase(500, "The swarm does not have a leader.", 5, "majority of the managers")]
     public async Task An_API_error_has_an_exit_code_and_a_hint(int status, string message, int exitCode, string text)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("DELETE /nodes/x", $$"""{"message":"{{message}}"}""", status).On("GET /nodes", "[]");
@@ -37,6 +30,11 @@ public sealed class ExitCodeTests
     [TestCase(403, "predefined_network", "reworded", 1, "")]
     [TestCase(500, "no_leader", "reworded", 5, "majority of the managers")]
     [TestCase(503, "not_in_cluster", "no worker", 5, "Start a cluster with")]
+    [TestCase(503, "not_manager", "reworded", 5, "Run the command on a manager")]
+    [TestCase(503, "already_in_cluster", "reworded", 4, "swarmnet leave")]
+    [TestCase(503, "last_manager_cannot_leave", "reworded", 4, "swarmnet leave --force")]
+    [TestCase(503, "manager_cannot_leave", "reworded", 4, "swarmnet node demote self")]
+    [TestCase(503, "upgrade_required", "reworded", 5, "")]
     [TestCase(400, "invalid_request", "invalid label: in use by", 1, "")]
     [TestCase(409, "code_of_a_newer_server", "does not have a leader", 4, "")]
     public async Task The_error_code_decides_whatever_the_message_says(int status, string code, string message, int exitCode, string hint)
@@ -129,7 +127,8 @@ public sealed class ExitCodeTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services/web", Service)
             .On("POST /services/svc1/update", """{"Warnings":["old"]}""")
-            .On("GET /services/svc1", Service.Replace("\"Spec\"", "\"UpdateStatus\":{\"State\":\"paused\",\"Message\":\"task failed\"},\"Spec\"", StringComparison.Ordinal))
+            .On("GET /services/svc1", Service.Replace("\"Spec\"", "\"UpdateStatus\":{\"State\":\"paused\",\"Message\":\"task failed\"},\"Spec\"", StringComparison.Ordinal)
+                .Replace("\"pending\"", """ "failed","Code":"paused","Message":"the update is paused: task failed" """, StringComparison.Ordinal))
             .On("GET /tasks", """[{"ID":"t","Slot":1,"DesiredState":"running","Status":{"State":"pending","Err":"no suitable node"}}]""")
             .On("GET /nodes", "[]");
         var outcome = await CliRun.RunAsync(daemon, "service", "update", "--image", "x", "web");
@@ -160,7 +159,7 @@ public sealed class ExitCodeTests
     public async Task A_service_that_runs_converges()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services/web", Service).On("POST /services/svc1/update", """{"Warnings":null}""")
-            .On("GET /services/svc1", Service).On("GET /nodes", "[]")
+            .On("GET /services/svc1", Service.Replace("pending", "ready", StringComparison.Ordinal)).On("GET /nodes", "[]")
             .On("GET /tasks", """[{"ID":"t","Slot":1,"DesiredState":"running","Status":{"State":"running"}}]""");
         var outcome = await CliRun.RunAsync(daemon, "service", "scale", "web=1");
         Assert.That(outcome.Out, Is.EqualTo("web scaled to 1\n"));

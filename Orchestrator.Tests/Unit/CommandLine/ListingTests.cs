@@ -74,7 +74,7 @@ public sealed class ListingTests
     public async Task Without_a_leader_the_list_fails_and_says_how_many_managers_are_missing()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
-            .On("GET /nodes", """{"message":"The swarm does not have a leader. (1 more must run)"}""", 500)
+            .On("GET /nodes", """{"message":"The swarm does not have a leader. (1 more must run)","code":"no_leader"}""", 500)
             .On("GET /info", """{"Swarm":{"NodeID":"n2","Quorum":{"Voters":3,"Reachable":1,"Margin":-1}}}""");
         var outcome = await CliRun.RunAsync(daemon, "node", "ls");
         Assert.That(outcome.Error, Does.StartWith("Error: The swarm does not have a leader.")

@@ -111,7 +111,7 @@ internal sealed class ContextCommandsTests
         await using var daemon = await DaemonAsync(home, "a");
         await home.SucceedAsync("context", "update", "a", "--namespace", "saved");
         await home.SucceedAsync("context", "use", "a");
-        var old = await home.RunAsync("role", "ls");
+        await home.RunAsync("role", "ls");
         home.Variables["SWARMNET_NAMESPACE"] = "variable";
         await home.RunAsync("role", "ls");
         await home.RunAsync("--namespace", "before", "role", "ls");
@@ -120,7 +120,6 @@ internal sealed class ContextCommandsTests
         Assert.That((await home.RunAsync("--namespace", "..", "role", "ls")).ExitCode, Is.EqualTo(ExitCode.Usage));
         Assert.That(daemon.Seen.Select(seen => seen.Path),
             Is.EqualTo("saved variable before after typed".Split(' ').Select(name => $"/ns/{name}{Roles}")));
-        Assert.That(old.Error, Does.Contain("too old for namespaces"));
     }
 
     [Test]

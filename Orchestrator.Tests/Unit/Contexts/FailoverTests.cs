@@ -14,6 +14,8 @@ namespace Orchestrator.Tests.Unit.Contexts;
 /// <summary>The client against scripted managers. Whichever manager gets a request first is the one that fails.</summary>
 internal sealed class FailoverTests
 {
+    private const string Features = "/swarmnet/v1/features";
+
     private static readonly AccessSettings Authority = ApiAuthority.Create(TimeProvider.System.GetUtcNow());
 
     [Test]
@@ -53,7 +55,7 @@ internal sealed class FailoverTests
 
         Task RespondAsync(HttpContext http)
         {
-            if (http.Request.Path != "/_ping")
+            if (http.Request.Path != "/_ping" && http.Request.Path != Features)
                 Interlocked.CompareExchange(ref failedPort, http.Connection.LocalPort, 0);
             return failedPort == http.Connection.LocalPort ? FailAsync(http, fault) : SucceedAsync(http);
         }
@@ -77,6 +79,8 @@ internal sealed class FailoverTests
         var faults = new Queue<string>(["crash-in-body", "crash", "not_manager", "no_leader"]);
         await using var manager = await LoopbackServer.StartAsync(Authority, http =>
         {
+            if (http.Request.Path == Features)
+                return SucceedAsync(http);
             if (http.Request.Method == "POST")
                 return http.Response.WriteAsync("""{"ID":"m"}""");
             return faults.TryDequeue(out var fault)
@@ -129,7 +133,7 @@ internal sealed class FailoverTests
             return SucceedAsync(http);
         };
         await home.SucceedAsync("role", "rm", "a", "b");
-        Assert.That(string.Join(' ', manager.Requests.Select(request => request.Split(' ')[^1])), Is.EqualTo("old new"));
+        Assert.That(string.Join(' ', manager.Requests.Select(request => request.Split(' ')[^1])), Is.EqualTo("old new new"));
     }
 
     [Test]
@@ -185,7 +189,8 @@ internal sealed class FailoverTests
         return home;
     }
 
-    private static Task SucceedAsync(HttpContext http) => http.Response.WriteAsync("[]");
+    private static Task SucceedAsync(HttpContext http) =>
+        http.Response.WriteAsync(http.Request.Path == Features ? """{"ClusterFormat":19}""" : "[]");
 
     private static async Task FailAsync(HttpContext http, string fault)
     {

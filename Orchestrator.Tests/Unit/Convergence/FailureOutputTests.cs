@@ -38,7 +38,7 @@ public sealed class FailureOutputTests
         await using var daemon = await FakeDaemon.StartAsync();
         using var interrupt = new CancellationTokenSource();
         daemon.On("POST /services/create", """{"ID":"db"}""").On("GET /nodes", "[]")
-            .On("GET /services/db", """{"ID":"db","Spec":{"Name":"db"}}""")
+            .On("GET /services/db", """{"ID":"db","Spec":{"Name":"db"},"Rollout":{"State":"pending"}}""")
             .On("GET /tasks", """[{"ID":"t","Slot":1,"DesiredState":"ready","Status":{"State":"ready","Err":"crash loop"}}]""");
         foreach (var attempt in new[] { 1, 2 })
             daemon.On("GET /swarmnet/v1/failures", $$"""{"Tasks":[{"TaskID":"t{{attempt}}","Service":"db","Name":"db.1","Err":"exit"}]}""")

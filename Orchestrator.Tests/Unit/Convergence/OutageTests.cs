@@ -10,7 +10,7 @@ public sealed class OutageTests
 {
     private const string Web = """
         {"ID":"web","Spec":{"Name":"shop_web","Mode":{"Replicated":{"Replicas":1}},
-         "TaskTemplate":{"ContainerSpec":{"Image":"app"}}},"PreviousSpec":{"Name":"shop_web"}}
+         "TaskTemplate":{"ContainerSpec":{"Image":"app"}}},"PreviousSpec":{"Name":"shop_web"},"Rollout":{"State":"pending"}}
         """;
 
     private const string Running = """
@@ -176,6 +176,7 @@ public sealed class OutageTests
             context => context with
             {
                 Clock = clock,
+                MaxDeploymentBytes = 0, // a scripted daemon cannot validate a batch
                 Variable = name => name == ApiAddress.Variable ? daemon.Address : null,
                 OpenInput = () => new MemoryStream("services: {web: {image: app}}"u8.ToArray()),
                 StartSsh = _ => ApiConnection.OpenRaw(ApiAddress.Parse(daemon.Address)),
@@ -189,15 +190,15 @@ public sealed class OutageTests
         daemon.Reset();
         On("GET /nodes", $"[{Node}]");
         On("GET /nodes/n1", Node);
-        On("GET /services/web", Web);
-        On("GET /services", line.Contains("stack deploy") ? "[]" : $"[{Web}]", $"[{Web}]");
+        var ready = Web.Replace("pending", "ready", StringComparison.Ordinal);
+        On("GET /services/web", Web, Web, Web, ready);
+        On("GET /services", line.Contains("stack deploy") ? "[]" : $"[{Web}]", $"[{Web}]", $"[{ready}]");
         On("GET /tasks", Running, line.Contains("drain") || line.Contains("stack rm") ? "[]" : Running);
         On("GET /services/job", Job(""), Job(""), Job(""","EndedAt":"2026-11-20T18:00:00Z","Outcome":"complete" """));
         On("GET /swarm", "{}", """{"RootRotationInProgress":true}""", """{"TLSInfo":{"TrustRoot":"new"}}""");
-        On("GET /swarmnet/v1/features", """{"Format":16}""");
         On("GET /swarmnet/v1/plugins/policy", Plugin("starting"), Plugin("running"));
         On("GET /swarmnet/v1/volumes/data", Volume("unused"), Volume("removing"), "{}");
-        On("GET /swarmnet/v1/nodes/n1/volume-moves", "{}", """{"Remaining":["data"]}""", "{}");
+        On("GET /swarmnet/v1/nodes/n1/volume-moves", """{"Remaining":["data"]}""", "{}");
         On("GET /swarmnet/v1/volume-moves/m", """{"ID":"m"}""", """{"Phase":"completed","EndedAt":"2026-11-20T18:00:00Z"}""");
         On("GET /swarmnet/v1/volume-backups/data/runs", """[{"ID":"r"}]""", """[{"ID":"r","Phase":"succeeded","Snapshot":"s"}]""");
         On("POST /swarmnet/v1/explain/services", """{"Tasks":1,"Placed":1}""");
@@ -209,6 +210,7 @@ public sealed class OutageTests
             On($"GET /{path}", "[]");
         foreach (var path in (string[])["services/web/update", "nodes/n1/update", "swarm/update", "networks/create", "swarmnet/v1/plugins/policy/enable"])
             On($"POST /{path}", "{}");
+        On("POST /swarmnet/v1/admission/review", "{}");
         On("DELETE /services/web", "");
         On("DELETE /swarmnet/v1/volumes/data", "");
 

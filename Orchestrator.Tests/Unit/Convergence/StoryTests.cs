@@ -1,12 +1,11 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Orchestrator.Client.Convergence;
-using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Tests.Unit.Convergence;
 
 /// <summary>
-/// Golden tests in Testdata/cli. Each poll is a state of the service, and the expected output follows <c>----</c>.
+/// Golden tests in Testdata/cli. Each poll is a state of the service with its verdict, and the expected output follows <c>----</c>.
 /// Regenerate with <c>dotnet test … -- 'TestRunParameters.Parameter(name="rewrite",value="1")'</c>, then review.
 /// </summary>
 [TestFixture]
@@ -36,25 +35,23 @@ public sealed class StoryTests
     private static string Play(string[] script)
     {
         using var output = new StringWriter { NewLine = "\n" };
-        var head = ShellWords.Split(script[0]); // service NAME KIND WANTED plain|terminal [rollback]
+        var head = ShellWords.Split(script[0]); // service NAME KIND WANTED plain|terminal
         var service = new ServiceSnapshot(head[1], Enum.Parse<ServiceKind>(head[2], ignoreCase: true), int.Parse(head[3], CultureInfo.InvariantCulture));
         var printer = head[4] == "plain"
             ? new ProgressPrinter(output, LineStyle.Plain, redraw: false)
             : new ProgressPrinter(output, new LineStyle(true, false, 20, 60), redraw: true);
-        var tracker = new ConvergenceTracker(isRollback: head.Contains("rollback"));
         RolloutState? verdict = null;
         foreach (var poll in Polls(script))
         {
             var seen = Read(service, poll);
             var progress = ProgressEvaluator.Evaluate(seen);
-            verdict = tracker.Evaluate(seen, progress, Start + TimeSpan.FromMilliseconds(Milliseconds(poll[0])));
+            var words = ShellWords.Split(poll[0]); // poll VERDICT [MESSAGE]
+            verdict = new(Enum.Parse<RolloutPhase>(words[1]), words.ElementAtOrDefault(2) ?? "");
             printer.Show(seen, progress, verdict);
         }
         output.WriteLine($"=> {verdict!.Kind} {verdict.Message}".TrimEnd());
         return output.ToString().Replace("\e", "<ESC>", StringComparison.Ordinal);
     }
-
-    private static double Milliseconds(string line) => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
 
     private static IEnumerable<List<string>> Polls(string[] script)
     {
@@ -85,7 +82,7 @@ public sealed class StoryTests
                     nodes[words[1]] = words[2];
                     break;
                 case "update":
-                    service = service with { UpdateState = words[1], UpdateMessage = words[2], UpdateCode = LegacyErrors.UpdateCodeOf(words[2]) };
+                    service = service with { UpdateState = words[1], UpdateMessage = words[2] };
                     break;
                 default: // task SLOT NODE STATE DESIRED [REASON]; "former" marks a task of an earlier spec
                     (words[0] == "former" ? former : tasks).Add(new ObservedTask(int.Parse(words[1], CultureInfo.InvariantCulture), words[2] == "-" ? "" : words[2], words[3], words[4])

@@ -61,18 +61,18 @@ public sealed class DeploymentPlanTests
     }
 
     [Test]
-    public async Task A_service_grows_after_another_has_shrunk_and_pruning_is_last([Values] bool isOlder)
+    public async Task A_service_grows_after_another_has_shrunk_and_pruning_is_last([Values] bool isTooLarge)
     {
-        _rig.IsOlder = isOlder;
+        _rig.IsTooLarge = isTooLarge;
         await _rig.OkAsync(Deploy, Compose("a:", "b: deploy: { replicas: 4 }", "old:"));
         Assert.That(await _rig.OkAsync(Deploy, Compose("a: deploy: { replicas: 4 }", "b:")),
             Is.EqualTo((string[])["Updating service shop_b", "Updating service shop_a", "Removing service shop_old"]));
     }
 
     [Test]
-    public async Task An_older_manager_deploys_labels_that_need_new_objects()
+    public async Task A_very_large_deployment_may_have_labels_that_need_new_objects()
     {
-        _rig.IsOlder = true;
+        _rig.IsTooLarge = true;
         await _rig.OkAsync(Deploy, Compose($"old: {Site}", "api: deploy: { labels: { swarmnet.http.port: '80' } }"));
         var file = Compose("new: deploy: { labels: { swarmnet.domain: a.test, swarmnet.domain.certificate: pem } }")
             + $"secrets: {{ pem: {{ content: \"{TestAuthority.Bundle("a.test").ReplaceLineEndings("\\n")}\" }} }}";

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
 using Orchestrator.Client.CommandLine;
@@ -30,8 +29,8 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
 
     public Func<CliContext, CliContext> Customize { get; set; } = context => context;
 
-    /// <summary>Hides the route that validates deployments.</summary>
-    public bool IsOlder { get; set; }
+    /// <summary>Deployments exceed the size of a request, so no manager validates them as a whole.</summary>
+    public bool IsTooLarge { get; set; }
 
     public static async Task<DeploymentRig> StartAsync(string quota = "{}", bool isStepwise = false)
     {
@@ -49,6 +48,7 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
         context => Customize(context) with
         {
             FixedAddress = ApiAddress.Parse(host.TcpAddress()) with { Decorate = inner => new Handler(inner, this) },
+            MaxDeploymentBytes = IsTooLarge ? 0 : context.MaxDeploymentBytes,
             Clock = Clock ?? context.Clock,
             Variable = name => name == "SWARMNET_NAMESPACE" ? "blue" : null,
             OpenInput = () => new MemoryStream(Encoding.UTF8.GetBytes(input)),
@@ -84,8 +84,6 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
     {
         protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (rig.IsOlder && request.RequestUri!.AbsolutePath.EndsWith("/deployments/plan", StringComparison.Ordinal))
-                return new(HttpStatusCode.NotFound) { Content = new StringContent("""{"message":"page not found"}""") };
             if (rig.User is { } user)
                 request.Headers.Add(ApiAuthenticator.TokenHeader, user.Token);
             return rig.Intercept?.Invoke(request, () => base.Send(request, cancellationToken)) ?? base.Send(request, cancellationToken);

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 
@@ -51,18 +50,6 @@ public sealed class NarrowRoleTests
         await _rig.OkAsync(Deploy, Compose("web:"));
         Assert.That(_writes, Is.EqualTo((string[])[$"POST {Route}/plan 200", $"POST {Route} 200"]));
         Assert.That(_rig.Host.State.Services, Has.Count.EqualTo(1));
-    }
-
-    [Test]
-    public async Task An_older_manager_gets_single_requests_without_a_denied_batch()
-    {
-        await SignInAsync("create:secret", "create:config");
-        var record = _rig.Intercept!;
-        _rig.Intercept = (request, send) => request.RequestUri!.AbsolutePath.EndsWith("/features", StringComparison.Ordinal)
-            ? Json(HttpStatusCode.OK, $$"""{"Pods":true,"Format":{{Formats.Version05}},"ClusterFormat":{{Formats.Version05}},"Index":1}""")
-            : record(request, send);
-        await _rig.OkAsync(Apply, Secret);
-        Assert.That(_writes, Has.Member("POST /secrets/create 201").And.None.Contains(Route));
     }
 
     [Test]

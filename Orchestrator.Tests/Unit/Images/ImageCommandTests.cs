@@ -70,19 +70,12 @@ public sealed class ImageCommandTests
         Assert.That((await PushAsync(daemon, Legacy("app:1", Layers), name: "web")).Error, Does.Contain("It has: app:1"));
     }
 
-    [Test]
-    public async Task An_older_daemon_is_named()
-    {
-        await using var daemon = await FakeDaemon.StartAsync();
-        Assert.That((await CliRun.RunAsync(daemon, "image", "push", "app")).Error, Does.Contain("Upgrade the managers"));
-    }
-
     [TestCase("image push app", "not allowed")]
     [TestCase("image push --input /project/images.tar", "no such file")]
     [TestCase("stack deploy --build shop", "not allowed to run programs: docker")]
     public async Task A_command_of_the_web_UI_reaches_neither_the_engine_nor_files(string command, string error)
     {
-        await using var daemon = await StartAsync("");
+        await using var daemon = (await StartAsync("")).On("GET /swarmnet/v1/whoami", """{"Namespace":"default"}""").On("GET /services", "[]");
         var outcome = await CliRun.RunAsync(
             host => new CliContext
             {

@@ -1,7 +1,6 @@
 using System.Text;
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Client.Commands.Machines;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Contracts;
 using Orchestrator.Tests.Unit.Rules;
 
@@ -65,14 +64,7 @@ internal sealed class MachinePlannerTests
         RemovalPlanner.RequireNamed(nodes[1], [nodes[1]]);
         Assert.That(Refusal(() => RemovalPlanner.RequireNamed(nodes[1], [nodes[0]])), Does.Contain("the node h3 and not the node h2"));
         Assert.That(Refusal(() => RemovalPlanner.RequireNamed(null, [nodes[1]])), Does.Contain("is not the node h3"));
-        Assert.That(Refusal(() => RemovalPlanner.NodeOf(Facts(""), Member("idh3", "0.2.0"), nodes, _ => true)), Does.Contain("machine upgrade"));
     }
-
-    [TestCase(true, "shutdown", true)]
-    [TestCase(false, "running", true)]
-    [TestCase(false, "shutdown", false)]
-    public void A_drain_does_not_wait_for_reports_from_a_node_that_is_down(bool ready, string desired, bool waits) => Assert.That(
-        LegacyDrains.Remains(new() { DesiredState = desired, Status = new() { State = "running" } }, Node("h2", "worker", ready)), Is.EqualTo(waits));
 
     [Test]
     public void Only_missing_packages_are_installed_and_only_with_apt()
@@ -185,8 +177,8 @@ internal sealed class MachinePlannerTests
 
     private static NodeDto Node(string name, string role, bool ready = true) => new SimulatedMachine(name) { Role = role, IsReady = ready }.Node;
 
-    private static InfoDto Member(string id, string version = "0.3.0") =>
-        new() { ServerVersion = version, Swarm = new() { LocalNodeState = "active", NodeId = id } };
+    private static InfoDto Member(string id) =>
+        new() { ServerVersion = "0.7.0", Swarm = new() { LocalNodeState = "active", NodeId = id } };
 
     private static string Refusal(Action plan)
     {

@@ -37,11 +37,11 @@ internal sealed class ServedRelease : IAsyncDisposable
 
     private string Checksums => $"{Folder}/SHA256SUMS";
 
-    public static async Task<ServedRelease> StartAsync(byte[] amd64, byte[] arm64)
+    public static async Task<ServedRelease> StartAsync(byte[] amd64, byte[] arm64, string version = "1.0.0")
     {
         var release = new ServedRelease();
-        release.Add("swarmnet-1.0.0-linux-amd64", amd64);
-        release.Add("swarmnet-1.0.0-linux-arm64", arm64);
+        release.Add($"swarmnet-{version}-linux-amd64", amd64);
+        release.Add($"swarmnet-{version}-linux-arm64", arm64);
         await release._server.StartAsync();
         return release;
     }

@@ -22,7 +22,7 @@ internal sealed class SimulatedMachine(string name)
 
     public string Digest { get; set; } = "";
 
-    public string Version { get; set; } = "0.2.0";
+    public string Version { get; set; } = "0.6.0";
 
     public string? Role { get; set; }
 
@@ -87,6 +87,10 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 
     public ConcurrentQueue<string> SshArguments { get; } = new();
 
+    public string StagedVersion { get; set; } = "0.7.0";
+
+    public int ClusterFormat { get; set; } = 19;
+
     public bool Autolock { get; set; }
 
     /// <summary>The number of node lists for which a manager that has joined is still catching up.</summary>
@@ -113,7 +117,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
         return System.CreateTimer(callback, state, TimeSpan.Zero, period);
     }
 
-    /// <summary>Makes the hosts nodes that run an older version.</summary>
+    /// <summary>Makes the hosts nodes that run the previous release.</summary>
     public void Install(string role, params string[] names)
     {
         foreach (var name in names)
@@ -149,18 +153,19 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
         var function = call.Groups[2].Value;
         if (function == host.FailingFunction)
             return $"E: broken\n\n{MachineShell.Marker}100\n";
-        if (function is not ("" or "facts" or "sh" or "request" or "invocation" or "staged_version"))
+        if (function is not ("" or "facts" or "sh" or "request" or "invocation" or "staged_version" or "installed_version"))
             Changes.Enqueue($"{host.Name} {function}");
         if (function == "restart_service")
-            (host.Digest, host.Version, host.IsReady, host.IsLocked) = (Digest, "0.3.0", !host.BreaksAtRestart, Autolock && host.Role == "manager");
+            (host.Digest, host.Version, host.IsReady, host.IsLocked) = (Digest, StagedVersion, !host.BreaksAtRestart, Autolock && host.Role == "manager");
         return function switch
         {
             "receive" => $"{MachineShell.Marker}ready\n",
             "facts" => host.Facts + done,
             "sh" => $"ufw=Status: active{done}",
-            "staged_version" => $"Client: swarmnet 0.3.0{done}",
+            "staged_version" => $"Client: swarmnet {StagedVersion}{done}",
+            "installed_version" => $"Client: swarmnet {host.Version}{done}",
             "invocation" => $"first{done}",
-            "request" => $"HTTP/1.0 200 OK\r\n\r\n{Serve(host, call.Groups[3].Value)}{done}",
+            "request" => $"HTTP/1.0 200 OK\r\nServer: swarmnet/{host.Version} (linux)\r\n\r\n{Serve(host, call.Groups[3].Value)}{done}",
             _ => done,
         };
     }
@@ -177,6 +182,8 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
             case "/nodes":
                 CatchingUp = Math.Max(0, CatchingUp - 1);
                 return JsonSerializer.Serialize([.. Hosts.Values.Where(other => other.Role is not null).Select(other => other.Node)], WireJson.Default.IReadOnlyListNodeDto);
+            case "/swarmnet/v1/features":
+                return $$"""{"ClusterFormat":{{(host.Role == "manager" ? ClusterFormat : 0)}}}""";
             case "/swarm":
                 return """{"JoinTokens":{"Worker":"SWMTKN-worker","Manager":"SWMTKN-manager"}}""";
             case "/swarm/init":

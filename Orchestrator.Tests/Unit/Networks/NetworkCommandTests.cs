@@ -74,7 +74,7 @@ public sealed class NetworkCommandTests
     public async Task A_network_in_use_is_a_conflict()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
-            .On("DELETE /networks/a", "{\"message\":\"network a is in use by service web (id)\"}", 400)
+            .On("DELETE /networks/a", "{\"message\":\"network a is in use by service web (id)\",\"code\":\"in_use\"}", 400)
             .On("DELETE /networks/b", "", 204)
             .On("GET /networks", $"[{MyNet}]");
         var outcome = await CliRun.RunAsync(daemon, "network", "rm", "a", "b");

@@ -14,10 +14,27 @@ public sealed class DrainWaitTests
             .On("POST /nodes/n1/update", "").On("GET /nodes", "[]").On("GET /services", "[]")
             .On("GET /tasks", """
                 [{"ID":"t1","ServiceID":"db","Slot":1,"DesiredState":"running",
-                  "Status":{"State":"running","StopBlockedBy":"1 replica is not ready"}}]
+                  "Status":{"State":"running","Drain":{"State":"blocked","BlockedBy":"1 replica is not ready"}}}]
                 """);
         var outcome = await CliRun.RunAsync(daemon, "node", "drain", "n1");
         Assert.That(outcome.Error, Does.Contain(error));
         Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Failed));
+    }
+
+    /// <summary>The managers report no drain of a task once its node is active again.</summary>
+    [Test]
+    public async Task A_drain_that_is_cancelled_between_two_requests_is_not_complete()
+    {
+        const string node = """{"ID":"n1","Spec":{"Availability":"drain"}}""";
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.On("GET /nodes/n1", node).On("POST /nodes/n1/update", "").On("GET /nodes", "[]").On("GET /services", "[]")
+            .On("GET /tasks", """[{"ID":"t1","ServiceID":"db","Slot":1,"DesiredState":"running","Status":{"State":"running"}}]""");
+        daemon.OnRequest = request =>
+        {
+            if (request.Path == "/tasks")
+                daemon.Set("GET /nodes/n1", node.Replace("drain", "active", StringComparison.Ordinal));
+        };
+        var outcome = await CliRun.RunAsync(daemon, "node", "drain", "n1");
+        Assert.That(outcome.Error, Does.Contain("db.1 keeps running").And.Contain("the drain was cancelled"));
     }
 }

@@ -23,11 +23,11 @@ public sealed class ApiClientRuleTests
     }
 
     [Test]
-    public void Only_the_fallback_for_older_servers_matches_on_error_text()
+    public void Only_the_fallback_for_Docker_matches_on_error_text()
     {
         var users = Cli.Where(file => Regex.IsMatch(
             file.Text, @"\b[Mm]essage[?!]?\.(Contains|StartsWith|EndsWith|IndexOf)\(|catch .* when .*\.Message\b"));
-        Assert.That(users.Select(file => file.Path), Is.Not.Empty.And.All.EqualTo("Orchestrator/Client/Legacy/LegacyErrors.cs"));
+        Assert.That(users.Select(file => file.Path), Is.Not.Empty.And.All.EqualTo("Orchestrator/Client/Transport/DockerMessages.cs"));
     }
 
     /// <summary>The generated <c>Default</c> instance lacks the settings of the API.</summary>

@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Rules;
 [Category("Slow")]
 public sealed class MessageTextTests
 {
-    private static readonly string[] Conversions = ["Core/Model/Tasks/LegacyMessages.cs", "Client/Legacy/LegacyErrors.cs"];
+    private static readonly string[] Conversions = ["Core/Model/Tasks/LegacyMessages.cs", "Client/Transport/DockerMessages.cs"];
 
     /// <summary>They turn the errors of other programs and libraries into typed results or better messages.</summary>
     private static readonly string[] EdgeParsers =

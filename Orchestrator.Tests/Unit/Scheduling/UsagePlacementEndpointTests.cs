@@ -49,14 +49,6 @@ public sealed class UsagePlacementEndpointTests
     }
 
     [Test]
-    public async Task An_older_daemon_gets_no_weights()
-    {
-        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/features", """{"Pods":true,"Format":14}""")
-            .On("GET /swarm", """{"ID":"c1","Version":{"Index":7},"Spec":{}}""");
-        Assert.That((await CliRun.RunAsync(daemon, "update", "--usage-weights", "cpu=2")).Error, Does.Contain("does not support --usage-weights"));
-    }
-
-    [Test]
     public async Task Explanations_plans_and_rebalancing_show_the_loads()
     {
         await using var host = await ApiHost.StartManagerAsync();

@@ -82,7 +82,7 @@ public sealed class SecretCommandTests
     public async Task Removing_a_secret_in_use_is_a_conflict_and_an_unknown_name_gets_a_suggestion()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
-            .On("DELETE /secrets/a", """{"message":"secret 'a' is in use by the following service: web"}""", 400)
+            .On("DELETE /secrets/a", """{"message":"secret 'a' is in use by the following service: web","code":"in_use"}""", 400)
             .On("DELETE /secrets/b", "", 204)
             .On("GET /secrets", Files);
         var outcome = await CliRun.RunAsync(daemon, "secret", "rm", "a", "b");

@@ -183,7 +183,7 @@ public sealed class ServiceCreateTests
     public async Task A_refused_ingress_port_suggests_host_mode()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.On("POST /services/create", """{"message":"published ports in ingress mode are not supported"}""", 501);
+        daemon.On("POST /services/create", """{"message":"published ports in ingress mode are not supported","code":"ingress_unavailable"}""", 501);
         var outcome = await CliRun.RunAsync(daemon, "service", "create", "-p", "8080:80", Image);
         Assert.That(outcome.Error, Does.Contain("--publish published=8080,target=80,mode=host"));
         Assert.That(outcome.ExitCode, Is.EqualTo(1));

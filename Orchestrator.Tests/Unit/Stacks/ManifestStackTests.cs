@@ -245,12 +245,4 @@ public sealed class ManifestStackTests
         var printed = await cluster.OkAsync("stack config -c app");
         Assert.That(await cluster.OkAsync(Deploy, printed), Is.Empty, "the printed objects are equivalent");
     }
-
-    [Test]
-    public async Task An_older_daemon_is_refused_before_it_could_ignore_a_pod()
-    {
-        await using var daemon = await FakeDaemon.StartAsync();
-        var outcome = await new StackFolder(daemon.Address, "") { Input = Shop }.RunAsync("deploy -c - shop");
-        Assert.That(outcome.Error, Does.Contain("the daemon is too old for manifests"));
-    }
 }

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>What <c>stack deploy</c> sends and prints if the manager cannot validate a whole deployment.</summary>
+/// <summary>What <c>stack deploy</c> sends and prints if a deployment is too large to be validated as a whole.</summary>
 public sealed class StackDeployTests
 {
     private const string Compose = """
@@ -26,10 +26,12 @@ public sealed class StackDeployTests
     private const string Page = $$"""[{"ID":"config1","Spec":{"Name":"shop_page","Data":"aGVsbG8=","Labels":{{Labels}} } }]""";
     private const string Same = """{"Changes":[],"Tasks":1}""";
     private const string Other = """{"Changes":[{"Field":"TaskTemplate.ContainerSpec.Image","Before":"a","After":"b"}],"Replaced":1,"Tasks":2}""";
+    private const string Ready = ""","Rollout":{"State":"ready"}""";
+    private const string Pending = ""","Rollout":{"State":"pending"}""";
     private const string Placed = """{"Tasks":1,"Placed":1}""";
 
     private static readonly string[] Reads =
-        ["GET", "POST /swarmnet/v1/stacks/", "POST /swarmnet/v1/deployments/plan", "POST /swarmnet/v1/admission/review", "POST /swarmnet/v1/explain/services", "POST /swarmnet/v1/services/web1/changes", "POST /swarmnet/v1/services/db1/changes"];
+        ["GET", "POST /swarmnet/v1/stacks/", "POST /swarmnet/v1/admission/review", "POST /swarmnet/v1/explain/services", "POST /swarmnet/v1/services/web1/changes", "POST /swarmnet/v1/services/db1/changes"];
 
     private FakeDaemon daemon = null!;
     private StackFolder folder = null!;
@@ -37,10 +39,10 @@ public sealed class StackDeployTests
     [SetUp]
     public async Task StartAsync()
     {
-        daemon = (await FakeDaemon.StartAsync()).On("POST /swarmnet/v1/explain/services", Placed)
+        daemon = (await StartDaemonAsync()).On("POST /swarmnet/v1/explain/services", Placed)
             .On("POST /networks/create", """{"Id":"net1"}""", 201).On("POST /secrets/create", """{"ID":"secret1"}""", 201)
             .On("POST /configs/create", """{"ID":"config1"}""", 201).On("POST /services/create", """{"ID":"svc"}""", 201);
-        folder = new StackFolder(daemon.Address, Compose) { Files = { ["token.txt"] = "abc" } };
+        folder = new StackFolder(daemon, Compose) { Files = { ["token.txt"] = "abc" } };
     }
 
     [TearDown]
@@ -84,7 +86,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task Changed_secret_data_becomes_a_new_version_under_the_same_name()
     {
-        Deployed().On("POST /secrets/secret1/update", """{"message":"only updates to Labels are allowed"}""", 400)
+        Deployed().On("POST /secrets/secret1/update", """{"message":"only updates to Labels are allowed","code":"immutable_field"}""", 400)
             .On("POST /secrets/secret1/versions", """{"ID":"secret2"}""", 201)
             .On("POST /swarmnet/v1/services/web1/changes", Same).On("POST /swarmnet/v1/services/web1/changes", Other)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("POST /services/web1/update", "{}")
@@ -121,7 +123,7 @@ public sealed class StackDeployTests
     [TestCase("[]", "the job would run again")]
     public async Task A_job_runs_again_for_another_file_and_not_for_a_new_version(string known, string expected)
     {
-        folder = new StackFolder(daemon.Address, """
+        folder = new StackFolder(daemon, """
             services: { web: { image: x, configs: [page], network_mode: none, deploy: { mode: replicated-job } } }
             configs: { page: { content: new } }
             """);
@@ -193,9 +195,9 @@ public sealed class StackDeployTests
     {
         Empty();
         await daemon.DisposeAsync();
-        daemon = (await FakeDaemon.StartAsync()).On("POST /swarmnet/v1/explain/services", """{"message":"'x' is no constraint"}""", 400);
+        daemon = (await StartDaemonAsync()).On("POST /swarmnet/v1/explain/services", """{"message":"'x' is no constraint"}""", 400);
         Empty();
-        folder = new StackFolder(daemon.Address, "services:\n  a: { image: x }\n  b: { image: x }\n");
+        folder = new StackFolder(daemon, "services:\n  a: { image: x }\n  b: { image: x }\n");
         var outcome = await folder.RunAsync("deploy --resolve-image never shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(1));
         Assert.That(outcome.Error, Does.Contain("compose.yaml:2: services.a: 'x' is no constraint")
@@ -206,7 +208,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task A_service_is_updated_after_the_one_whose_port_it_takes()
     {
-        const string taken = """{"message":"port '80' is already in use by service 'shop_web' (web1) as an ingress port"}""";
+        const string taken = """{"message":"port '80' is already in use by service 'shop_web' (web1) as an ingress port","code":"in_use","conflictsWith":["shop_web"]}""";
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Other)
             .On("POST /swarmnet/v1/services/db1/changes", taken, 400)
             .On("POST /services/db1/update", taken, 400).On("POST /services/db1/update", "{}").On("POST /services/web1/update", "{}");
@@ -220,7 +222,7 @@ public sealed class StackDeployTests
     public async Task A_pinned_digest_is_kept_unless_resolve_image_is_always(string when, string image)
     {
         var (old, now) = (new string('a', 64), new string('b', 64));
-        folder = new StackFolder(daemon.Address, "services: { web: { image: nginx:1, network_mode: none } }");
+        folder = new StackFolder(daemon, "services: { web: { image: nginx:1, network_mode: none } }");
         Deployed(image: $"nginx:1@sha256:{old}").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("GET /distribution/nginx:1/json", $$$"""{"Descriptor":{"digest":"sha256:{{{now}}}"} }""");
         Assert.That((await folder.RunAsync($"deploy -d --resolve-image {when} shop")).ExitCode, Is.Zero);
@@ -244,6 +246,8 @@ public sealed class StackDeployTests
     [Test]
     public async Task Deploy_waits_until_all_services_run()
     {
+        Deployed(dbStatus: Pending); // for the plan
+        Deployed(dbStatus: Pending); // for the first poll
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("GET /nodes", "[]").On("GET /tasks", "[]").On("GET /tasks", $"[{Task("web1")}]")
             .On("GET /tasks", "[]").On("GET /tasks", $"[{Task("web1")},{Task("db1")}]");
@@ -255,7 +259,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task A_deploy_timeout_reports_why_services_have_not_converged()
     {
-        Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
+        Deployed(dbStatus: Pending).On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("GET /nodes", "[]")
             .On("GET /tasks", $"[{Task("web1")},{Task("db1", "pending", "no suitable node")}]");
         var clock = new FakeTimeProvider();
@@ -271,7 +275,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task An_earlier_rollback_of_an_unchanged_service_is_no_failure()
     {
-        Deployed(status: ""","UpdateStatus":{"State":"rollback_completed"}""").On("POST /secrets/secret1/update", "")
+        Deployed(status: ""","UpdateStatus":{"State":"rollback_completed"}""" + Ready).On("POST /secrets/secret1/update", "")
             .On("POST /swarmnet/v1/services/web1/changes", Same).On("POST /swarmnet/v1/services/db1/changes", Same)
             .On("GET /nodes", "[]").On("GET /tasks", $"[{Task("web1")},{Task("db1")}]");
         var outcome = await folder.RunAsync("deploy --resolve-image never shop");
@@ -294,7 +298,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task A_paused_update_ends_the_waiting()
     {
-        Deployed(status: ""","UpdateStatus":{"State":"paused","Message":"task failed"}""").On("POST /secrets/secret1/update", "")
+        Deployed(status: ""","UpdateStatus":{"State":"paused","Message":"task failed"},"Rollout":{"State":"failed","Code":"paused","Message":"the update is paused: task failed"}""").On("POST /secrets/secret1/update", "")
             .On("POST /swarmnet/v1/services/web1/changes", Same).On("POST /swarmnet/v1/services/db1/changes", Same)
             .On("GET /nodes", "[]").On("GET /tasks", "[]").On("POST /services/web1/update", "{}");
         var outcome = await folder.RunAsync("up --resolve-image never shop");
@@ -306,7 +310,7 @@ public sealed class StackDeployTests
     public async Task Deploy_reads_stdin_and_reports_a_missing_Compose_file()
     {
         Empty();
-        folder = new StackFolder(daemon.Address, "") { Input = "services: { a: { image: x, prots: [] } }" };
+        folder = new StackFolder(daemon, "") { Input = "services: { a: { image: x, prots: [] } }" };
         Assert.That((await folder.RunAsync("deploy -c - shop")).Error, Does.Contain("-:1: services.a.prots: unknown key"));
         folder.Files.Clear();
         var outcome = await folder.RunAsync("deploy shop");
@@ -324,7 +328,10 @@ public sealed class StackDeployTests
         Assert.That(outcome.Error, Does.Contain("/compose.yaml cannot be read: /compose.yaml is not yours"));
     }
 
-    private static string Service(string name, int version = 5, string image = "x", string status = "") => $$$"""
+    private static async Task<FakeDaemon> StartDaemonAsync() => (await FakeDaemon.StartAsync())
+        .On("POST /swarmnet/v1/admission/review", "{}").On("POST /swarmnet/v1/stacks/shop/begin", "").On("POST /swarmnet/v1/stacks/shop/finish", "");
+
+    private static string Service(string name, int version = 5, string image = "x", string status = Ready) => $$$"""
         {"ID":"{{{name}}}1","Version":{"Index":{{{version}}}},"Spec":{"Name":"shop_{{{name}}}","Labels":{{{Labels}}},"Mode":{"Replicated":{"Replicas":1}},
          "TaskTemplate":{"ContainerSpec":{"Image":"{{{image}}}"} } }{{{status}}} }
         """;
@@ -336,8 +343,9 @@ public sealed class StackDeployTests
     private FakeDaemon Empty() => daemon.On("GET /services", "[]").On("GET /networks", "[]").On("GET /secrets", "[]").On("GET /configs", "[]");
 
     private FakeDaemon Deployed(
-        string? networks = null, string? secrets = null, string? configs = null, string image = "x", string status = "") => daemon
-        .On("GET /services", $"[{Service("web", image: image, status: status)},{Service("db")},{Service("old")}]")
+        string? networks = null, string? secrets = null, string? configs = null, string image = "x", string status = Ready,
+        string dbStatus = Ready) => daemon
+        .On("GET /services", $"[{Service("web", image: image, status: status)},{Service("db", status: dbStatus)},{Service("old")}]")
         .On("GET /networks", networks ?? $$"""[{"Id":"net1","Name":"shop_default","Driver":"overlay","Labels":{{Labels}} }]""")
         .On("GET /secrets", secrets ?? $$$"""[{"ID":"secret1","Version":{"Index":3},"Spec":{"Name":"shop_token","Labels":{{{Labels}}} } }]""")
         .On("GET /configs", configs ?? $$$"""

@@ -49,6 +49,8 @@ public sealed class StackListingTests
             .On("GET /secrets", """[{"ID":"s1","Spec":{"Name":"st_key"} }]""").On("GET /secrets", "[]").On("GET /configs", "[]")
             .On("GET /networks", """[{"Id":"n1","Name":"st_default"}]""").On("GET /networks", "[]")
             .On("DELETE /services/v7uewbo26tbq7qidcy4ptscrk", "").On("DELETE /services/zbziqjxirpubzbomnrl9t50dr", "")
+            .On("POST /swarmnet/v1/deployments/plan", """{"Order":[0,1],"Results":[{},{}]}""")
+            .On("DELETE /swarmnet/v1/stacks/st/revisions", "").On("DELETE /swarmnet/v1/stacks/other/revisions", "")
             .On("DELETE /secrets/s1", "", 204).On("DELETE /networks/n1", "", 204)
             .On("GET /tasks", """[{"ID":"t1","NodeID":"a"},{"ID":"t2","NodeID":"b"}]""").On("GET /tasks", """[{"ID":"t2","NodeID":"b"}]""")
             .On("GET /nodes", """[{"ID":"a","Status":{"State":"ready"} },{"ID":"b","Status":{"State":"down"} }]""");
@@ -72,7 +74,7 @@ public sealed class StackListingTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", "[]").On("GET /secrets", "[]").On("GET /configs", "[]")
             .On("GET /networks", """[{"Id":"n1","Name":"a"},{"Id":"n2","Name":"b"}]""")
-            .On("DELETE /networks/n1", """{"message":"network a is in use by service web (x)"}""", 400).On("DELETE /networks/n2", "", 204);
+            .On("DELETE /networks/n1", """{"message":"network a is in use by service web (x)","code":"in_use"}""", 400).On("DELETE /networks/n2", "", 204);
         var outcome = await CliRun.RunAsync(daemon, "stack", "rm", "st");
         Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((4, "Removing network a\nRemoving network b\n")));
         Assert.That(outcome.Error, Is.EqualTo("Error: failed to remove some resources from stack: st\n  network a is in use by service web (x)\n"));

@@ -1,9 +1,6 @@
 using Orchestrator.Client.Convergence;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -110,26 +107,21 @@ internal sealed class ReleasedTextTests
         Assert.That(old.WithMessage(Reworded, reason).Reason, Is.EqualTo(reason));
     }
 
-    [TestCase("update waits for migrate to complete", UpdateStatusDto.Held, "True False False")]
-    [TestCase("canary analysis: waiting", UpdateStatusDto.CanaryAnalysis, "False True False")]
-    [TestCase("update completed: canary promoted: ok", UpdateStatusDto.CanaryPromoted, "False True False")]
-    [TestCase("update completed, but was not verified: quota", UpdateStatusDto.Unverified, "False False True")]
-    [TestCase("update in progress", null, "False False False")]
-    public void An_update_in_the_client(string released, string? reason, string expected)
+    [TestCase(UpdateStatusDto.Held, "True False False")]
+    [TestCase(UpdateStatusDto.CanaryAnalysis, "False True False")]
+    [TestCase(UpdateStatusDto.CanaryPromoted, "False True False")]
+    [TestCase(UpdateStatusDto.Unverified, "False False True")]
+    [TestCase(null, "False False False")]
+    public void An_update_in_the_client(string? code, string expected)
     {
-        foreach (var status in new UpdateStatusDto[] { new() { Message = released }, new() { Message = Reworded, Code = reason } })
-        {
-            var seen = ServiceObserver.Combine(new ServiceDto { UpdateStatus = status }, [], []);
-            Assert.That($"{seen.WaitsForJob} {seen.IsAnalyzed} {seen.IsUnverified}", Is.EqualTo(expected));
-        }
+        var seen = ServiceObserver.Combine(new ServiceDto { UpdateStatus = new() { Message = Reworded, Code = code } }, [], []);
+        Assert.That($"{seen.WaitsForJob} {seen.IsAnalyzed} {seen.IsUnverified}", Is.EqualTo(expected));
     }
 
     [Test]
-    public void A_restart_in_place_and_unapplied_uploads()
+    public void Unapplied_uploads()
     {
         const string notice = "the uploaded files were not applied to /data, because a task has written data there";
-        Assert.That(LegacyErrors.IsRestarting(new() { Err = "restarting: the container has exited" }), Is.True);
-        Assert.That(LegacyErrors.HasUnappliedUploads(new() { Notice = notice }), Is.True);
         Assert.That(LegacyMessages.HasUnappliedUploads(new() { Notice = notice }), Is.True);
     }
 

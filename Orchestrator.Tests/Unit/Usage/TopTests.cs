@@ -92,7 +92,7 @@ public sealed class TopTests
 
     private static async Task<string> RunAsync(params string[] arguments)
     {
-        await using var daemon = (await FakeDaemon.StartAsync())
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/traffic", "{}")
             .On("GET /swarmnet/v1/usage", Before).On("GET /swarmnet/v1/usage", Now);
         var outcome = await CliRun.RunAsync(daemon, ["top", .. arguments]);
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);

@@ -31,8 +31,7 @@ public sealed class HookCommandTests
     [Test]
     public async Task NATS_credentials_come_from_files_in_any_common_encoding()
     {
-        await using var daemon = (await FakeDaemon.StartAsync())
-            .On("GET /swarmnet/v1/features", """{"Format":16}""").On("POST /hooks/create", """{"ID":"h1"}""", 201);
+        await using var daemon = (await FakeDaemon.StartAsync()).On("POST /hooks/create", """{"ID":"h1"}""", 201);
         var outcome = await CliRun.RunAsync(
             context => context with { ReadFile = _ => [0xFF, 0xFE, .. Encoding.Unicode.GetBytes("pass\r\n")] },
             ["-H", daemon.Address, "webhook", "create", "--url", "nats://queue.test", "--event", "*", "--nats-user", "ann", "--nats-password-file", "file", "queue"]);
@@ -40,15 +39,6 @@ public sealed class HookCommandTests
         Assert.That(daemon.Seen.Last().Body, Does.Contain("""
             "Nats":{"User":"ann","Password":"pass"}
             """));
-    }
-
-    [Test]
-    public async Task The_payload_flag_is_rejected_for_an_older_daemon()
-    {
-        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/features", """{"Format":15}""");
-        var outcome = await CliRun.RunAsync(daemon, "webhook", "create", "--url", "https://chat.test", "--payload", "slack", "--event", "*", "chat");
-        Assert.That(outcome.Error, Does.Contain("the daemon does not support webhooks for NATS, Slack and plugins"));
-        Assert.That(daemon.Seen, Has.Exactly(1).Items);
     }
 
     [Test]

@@ -5,6 +5,7 @@ using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
+using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.CommandLine;
 
@@ -25,8 +26,8 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public TextWriter Error => Context.Error;
 
     /// <summary>Selected lazily, so that a damaged context does not block the commands that repair it.</summary>
-    public ApiAddress Address =>
-        _address ??= new AddressSelection(globals, context) { HostChoice = HostChoice }.Select();
+    public ApiAddress Address => _address ??= new AddressSelection(globals, context) { HostChoice = HostChoice }
+        .Select() with { Gate = WriteGate.For(command, this) };
 
     public bool ActsOnOneHost =>
         command.ActsOnOneHost || (command.Path.Split(' ')[0] == "node" && Arguments.Contains("self"));

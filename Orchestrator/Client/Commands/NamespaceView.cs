@@ -1,11 +1,10 @@
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Client.Commands;
 
 /// <summary>One namespace of a command that covers all of them.</summary>
-/// <remarks>Each gets its own requests, so managers authorize them as usual, and version 0.3 works too.</remarks>
+/// <remarks>Each gets its own requests, so managers authorize them as usual.</remarks>
 /// <param name="IsCurrent">whether this is the user's selected namespace</param>
 internal sealed record NamespaceView(string Name, Invocation Cli, bool IsCurrent)
 {
@@ -26,9 +25,9 @@ internal sealed record NamespaceView(string Name, Invocation Cli, bool IsCurrent
                     .Select(name => new NamespaceView(name, cli.In(name), name == current)),
             ];
         }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e) || e.Status == 403)
+        catch (CliException e) when (e.Status == 403)
         {
-            return Only(cli); // versions before 0.3 have no namespaces, and a task's socket is read-only
+            return Only(cli); // a task's socket is read-only
         }
     }
 

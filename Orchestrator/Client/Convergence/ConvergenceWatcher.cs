@@ -44,7 +44,7 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
 
         async Task<bool> PollAsync(CancellationToken token)
         {
-            _last = reader.Read(await observer.ReadAsync(service, token), cli.Now);
+            _last = reader.Read(await observer.ReadAsync(service, token));
             await failures.ReportAsync([_last], token);
             var shown = failures.WithoutReported(_last);
             printer?.Show(shown.State, shown.Progress, shown.Rollout);

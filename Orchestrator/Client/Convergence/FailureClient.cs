@@ -6,7 +6,6 @@ namespace Orchestrator.Client.Convergence;
 /// <summary>Fetches why tasks failed. A permanent API error does not change the outcome of the command.</summary>
 internal static class FailureClient
 {
-    /// <returns>empty from version 0.3 and earlier, which lack the route</returns>
     public static async Task<IReadOnlyList<TaskFailureDto>> ListFailuresAsync(
         this ApiClient api, IEnumerable<string> services, CancellationToken ct)
     {

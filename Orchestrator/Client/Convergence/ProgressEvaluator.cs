@@ -17,7 +17,6 @@ internal static class ProgressEvaluator
         var unwanted = service.Tasks.Where(task => !task.ShouldRun).Concat(service.Outdated);
         return new ServiceProgress(bars, occupied.Count(slot => slot.HasSucceeded), total)
         {
-            Failed = occupied.Count(slot => slot.HasFailed),
             Stopping = unwanted.Count(service.IsUnfinishedOnLiveNode),
         };
     }

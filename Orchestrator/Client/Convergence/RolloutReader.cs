@@ -1,4 +1,4 @@
-using Orchestrator.Client.Legacy;
+using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Convergence;
 
@@ -34,15 +34,11 @@ internal sealed record RolloutState(RolloutPhase Kind, string Message = "")
 /// stage</param>
 internal sealed class RolloutReader(bool isRollback, bool awaitsReplicas = false)
 {
-    private readonly ConvergenceTracker _legacy = new(isRollback) { AwaitsReplicas = awaitsReplicas };
-
-    public ObservedService Read(ServiceSnapshot service, DateTimeOffset now)
+    public ObservedService Read(ServiceSnapshot service)
     {
-        var progress = ProgressEvaluator.Evaluate(service);
-        var rollout = service.Rollout is { } verdict
-            ? StateOf(service, verdict, SanitizedText.Of(verdict.Message ?? ""))
-            : _legacy.Evaluate(service, progress, now);
-        return new(service, progress, rollout);
+        var verdict = service.Rollout ?? throw UpgradeErrors.OutdatedCluster(where: null);
+        var rollout = StateOf(service, verdict, SanitizedText.Of(verdict.Message ?? ""));
+        return new(service, ProgressEvaluator.Evaluate(service), rollout);
     }
 
     private RolloutState StateOf(ServiceSnapshot service, RolloutDto verdict, string message) =>

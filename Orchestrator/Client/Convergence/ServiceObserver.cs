@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Convergence;
@@ -81,20 +80,16 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         if (service.OneShot?.State == OneShotDto.Skipped) // its tasks belong to an abandoned run
             return new(service.Spec.Name ?? service.Id, ServiceKind.Replicated, 0) { Rollout = service.Rollout };
         var iteration = service.JobStatus?.JobIteration.Index;
-        var currentRun = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
         return new ServiceSnapshot(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
         {
             Rollout = service.Rollout,
             UpdateState = service.UpdateStatus?.State ?? "",
             UpdateMessage = service.UpdateStatus?.Message ?? "",
-            UpdateCode = service.UpdateStatus?.Code
-                ?? LegacyErrors.UpdateCodeOf(service.UpdateStatus?.Message ?? ""),
+            UpdateCode = service.UpdateStatus?.Code,
             IsCanary = service.UpdateStatus?.Canary > 0,
             FirstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null,
             IsScheduled = service.JobStatus?.NextExecution is not null,
             HasFailedAsOneShot = service.OneShot?.State == OneShotDto.Failed,
-            Outcome = currentRun?.Outcome ?? "",
-            OutcomeMessage = currentRun?.Message ?? "",
             Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)
                 .Select(Observe).ToList(),
             Nodes = nodes.Where(node => node.Status.State != "down")

@@ -7,11 +7,7 @@ internal sealed record SlotProgress(string Label, string State, string Reason);
 /// <param name="Done">slots whose task runs, or has completed and is not started again</param>
 internal sealed record ServiceProgress(IReadOnlyList<SlotProgress> Slots, int Done, int Total)
 {
-    public int Failed { get; init; }
-
     public int Stopping { get; init; }
-
-    public bool IsSteady => Done + Failed == Total && Stopping == 0;
 
     /// <summary>Running tasks may still fail.</summary>
     public bool HasRunning => Slots.Any(slot => slot.State == "running");

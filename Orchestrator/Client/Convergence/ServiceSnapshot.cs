@@ -11,7 +11,7 @@ internal enum ServiceKind
 /// <param name="Desired">the desired number of running tasks, or of completions for a job; unused if global</param>
 internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desired)
 {
-    /// <summary>The managers' verdict; null if they are too old to give one.</summary>
+    /// <summary>The managers' verdict.</summary>
     public RolloutDto? Rollout { get; init; }
 
     /// <summary>The API's value; "" if there is no update.</summary>
@@ -23,11 +23,6 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
 
     /// <summary>The update is paused at its canary stage, not by a failure.</summary>
     public bool IsCanary { get; init; }
-
-    /// <summary>The API's outcome of a job's last run; "" if there is no run or none is reported.</summary>
-    public string Outcome { get; init; } = "";
-
-    public string OutcomeMessage { get; init; } = "";
 
     /// <summary>The time of a job's first run; null if the job has already run or is not scheduled.</summary>
     public DateTimeOffset? FirstRunAt { get; init; }

@@ -97,7 +97,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
 
     private ObservedService Evaluate(ServiceSnapshot snapshot, RolloutReader reader)
     {
-        var service = reader.Read(snapshot, cli.Now);
+        var service = reader.Read(snapshot);
         return _leaderStatus?.State == DeploymentStatusDto.Succeeded && !service.IsConverged
             ? service with { Rollout = new RolloutState(RolloutPhase.Converged) }
             : service;
@@ -133,15 +133,15 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         || service.State.HasFailedAsOneShot
         || service.State.Tasks.Any(task => task.HasExited || task.Reason.Length > 0);
 
-    /// <summary>Managers before version 0.6 do not report whether a rollback is possible.</summary>
+    /// <summary>The leader reports whether a rollback is possible only for a deployment that it executes.</summary>
     private string? DeploymentHint
     {
         get
         {
             if (!IsDeployment)
                 return null;
-            var canRollBack = _leaderStatus?.CanRollBack ?? (Revision > 1
-                || _last.Any(service => service.Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack));
+            var canRollBack = _leaderStatus?.CanRollBack
+                ?? _last.Any(service => service.Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack);
             return canRollBack
                 ? $"Correct the cause and deploy again, or undo the deployment: swarmnet stack rollback {stack}"
                 : "Correct the cause, and deploy again.";

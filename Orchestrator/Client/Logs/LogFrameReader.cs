@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Orchestrator.Client.Legacy;
+using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Logs;
 
@@ -38,7 +38,7 @@ internal static class LogFrameReader
             var payload = new byte[length];
             if (!await FillAsync(stream, payload, ct) && length > 0)
                 throw Truncated();
-            if (header[0] == SystemError && !LegacyErrors.IsIncompleteLog(payload))
+            if (header[0] == SystemError && !DockerMessages.IsIncompleteLog(payload))
                 throw new CliException(
                     ExitCode.Failed, $"the daemon ended the log: {Encoding.UTF8.GetString(payload).Trim()}");
             yield return new ReceivedLogLine((ReceivedStream)header[0], payload);

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text;
 using Orchestrator.Client.Commands;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Tasks;
 
 namespace Orchestrator.Client.Logs;
@@ -33,8 +32,6 @@ internal static class LogView
         Invocation cli, LogTarget target, LogSelection selection, IReadOnlyList<ServiceDto> services,
         CancellationToken ct)
     {
-        if (selection.SelectsContainers)
-            await cli.Api.RequirePodsAsync(selection.AllContainers ? AllContainers : ContainerFlag.Name, ct);
         var isTerminal = !selection.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
         var prefixes = cli.IsOn("--raw") || isTerminal ? null : new LogPrefixes(cli);
         if (prefixes is not null)

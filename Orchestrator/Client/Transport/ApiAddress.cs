@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Transport;
 
@@ -31,6 +32,9 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
 
     /// <summary>The connections over TLS or ssh, which all clients of a command share.</summary>
     internal HttpMessageHandler? Transport { get; init; }
+
+    /// <summary>Set for the daemon that a command has selected. Null for other servers, such as Docker.</summary>
+    internal WriteGate? Gate { get; init; }
 
     /// <summary>Null unless the connections use TLS.</summary>
     internal TlsTarget? Target => (Transport as FailoverHandler)?.Target;

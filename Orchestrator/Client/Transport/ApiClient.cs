@@ -4,7 +4,7 @@ using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Orchestrator.Client.Legacy;
+using Orchestrator.Client.Upgrades;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Transport;
@@ -53,7 +53,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
 
         (JsonNode, string?) Fetch(CancellationToken token)
         {
-            using var response = Http.Send(request, token);
+            using var response = Observed(Http.Send(request, token));
             var body = response.IsSuccessStatusCode ? ReadBody(response, token) : throw ErrorOf(response, token);
             var value = response.Headers.TryGetValues(header, out var values) ? string.Join(',', values) : null;
             return (Parse(body), value);
@@ -69,17 +69,24 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     }
 
     public async Task PostAsync(string path, ApiBody? body, CancellationToken ct) =>
-        await SendAsync(Post(path, body), ct);
+        await SendAsync(await PostRequestAsync(path, body, ct), ct);
 
     public async Task<T> PostAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct) =>
-        Read(await SendAsync(Post(path, body), ct), type);
+        Read(await SendAsync(await PostRequestAsync(path, body, ct), ct), type);
 
     public async Task<T?> PostOptionalAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct)
         where T : class =>
-        await SendAsync(Post(path, body), ct) is { IsEmpty: false } response ? Read(response, type) : null;
+        await SendAsync(await PostRequestAsync(path, body, ct), ct) is { IsEmpty: false } response
+            ? Read(response, type)
+            : null;
 
     public async Task DeleteAsync(string path, CancellationToken ct) =>
-        await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), ct);
+        await SendAsync(await WriteRequestAsync(HttpMethod.Delete, path, content: null, ct), ct);
+
+    /// <summary>Every change does this itself. Call it before steps outside the cluster that lead to one.</summary>
+    /// <exception cref="CliException">the managers must be upgraded first</exception>
+    public Task RequireWritableAsync(CancellationToken ct) =>
+        address.Gate?.RequireWritableAsync(this, address, ct) ?? Task.CompletedTask;
 
     /// <summary>For a streaming response. The timeout applies only until the headers arrive.</summary>
     public async Task<Stream> StreamAsync(string path, CancellationToken ct)
@@ -88,19 +95,22 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return await OpenStreamAsync(request, response => response.IsSuccessStatusCode, ct);
     }
 
-    public Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct) =>
-        GuardAsync(async token =>
+    public async Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct)
+    {
+        var request = await PostRequestAsync(path, body, ct);
+        await GuardAsync(async token =>
         {
-            using var response = await Http.SendAsync(Post(path, body), token);
+            using var response = Observed(await Http.SendAsync(request, token));
             if (!response.IsSuccessStatusCode)
                 throw await OnThreadAsync(() => ErrorOf(response, token), token);
             await response.Content.CopyToAsync(target, token);
             return true;
         }, ct);
+    }
 
     public async Task<T> UploadAsync<T>(string path, HttpContent body, JsonTypeInfo<T> type, CancellationToken ct)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = body };
+        using var request = await WriteRequestAsync(HttpMethod.Post, path, body, ct);
         // Otherwise a rejection during the upload would only show as a broken connection.
         request.Headers.ExpectContinue = true;
         return Read(await SendAsync(request, ct), type);
@@ -127,7 +137,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         request.Options.Set(FailoverHandler.IsStream, true);
         var accepted = await GuardAsync(async token =>
         {
-            var response = await Http.SendAsync(request, token);
+            var response = Observed(await Http.SendAsync(request, token));
             return isAccepted(response) ? response : throw await OnThreadAsync(() => ErrorOf(response, token), token);
         }, ct);
         return await accepted.Content.ReadAsStreamAsync(ct);
@@ -136,12 +146,21 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     private Uri Url(string path) =>
         new($"http://{address.Authority}{(address.Namespace is { } name ? $"/ns/{name}" : "")}{path}");
 
-    private HttpRequestMessage Post(string path, ApiBody? body)
+    /// <summary>Creates every request that may change something, and so lets the gate refuse it.</summary>
+    private async Task<HttpRequestMessage> WriteRequestAsync(
+        HttpMethod method, string path, HttpContent? content, CancellationToken ct)
     {
-        var request =
-            new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = new ByteArrayContent(body?.Json ?? []) };
+        if (!WriteGate.IsExempt(path))
+            await RequireWritableAsync(ct);
+        return new(method, Url(path)) { Content = content };
+    }
+
+    private async Task<HttpRequestMessage> PostRequestAsync(string path, ApiBody? body, CancellationToken ct)
+    {
+        var content = new ByteArrayContent(body?.Json ?? []);
         if (body is not null)
-            request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+            content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        var request = await WriteRequestAsync(HttpMethod.Post, path, content, ct);
         if (body?.RegistryAuth is { } auth)
             request.Headers.Add(RegistryHeader, auth);
         request.Headers.TryAddWithoutValidation("User-Agent", UserAgents.Swarmnet);
@@ -157,7 +176,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
 
     private ReadOnlyMemory<byte> Send(HttpRequestMessage request, CancellationToken ct)
     {
-        using var response = Http.Send(request, ct);
+        using var response = Observed(Http.Send(request, ct));
         if (response.Headers.TryGetValues(WarningHeader.Name, out var lines))
             foreach (var warning in WarningHeader.Decode(lines))
                 OnWarning?.Invoke(warning);
@@ -167,9 +186,13 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     private CliException ErrorOf(HttpResponseMessage response, CancellationToken ct)
     {
         var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}", address.Target);
-        return address.Namespace is not null && LegacyErrors.IsUnknownRoute(error)
-            ? ApiErrors.NoNamespaces(address)
-            : error;
+        return address.Gate?.Explain(error) ?? error;
+    }
+
+    private HttpResponseMessage Observed(HttpResponseMessage response)
+    {
+        address.Gate?.Observe(response);
+        return response;
     }
 
     /// <summary>Applies <see cref="Timeout"/>, and translates transport errors.</summary>

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Client.Transport;
 
@@ -18,7 +17,7 @@ internal static class ApiErrors
         var message = error?.Message?.Trim() is { Length: > 0 } text
             ? text
             : $"the daemon returned status {(int)status} without an error message";
-        var code = error?.Code ?? LegacyErrors.CodeOf((int)status, message);
+        var code = error?.Code ?? DockerMessages.CodeOf((int)status, message);
         // The TLS listener of a manager that is starting also responds with NotManager.
         var hasLeft = code == ErrorCodes.NotInCluster || (code == ErrorCodes.NotManager && target is null);
         return new CliException(ExitCodeOf(status, code), message, where, RemoteHintOf(code, target) ?? HintOf(code))
@@ -26,16 +25,9 @@ internal static class ApiErrors
             Status = (int)status,
             Code = code,
             IsTransient = !hasLeft && (int)status is 429 or (>= 500 and not 501),
-            ConflictsWith = error?.Code is null ? LegacyErrors.PossibleNames(message) : error.ConflictsWith ?? [],
+            ConflictsWith = error?.ConflictsWith ?? [],
         };
     }
-
-    /// <summary>For version 0.2 and earlier. Has no status, so that it is not mistaken for a missing object.</summary>
-    public static CliException NoNamespaces(ApiAddress address) => new(
-        ExitCode.Failed,
-        $"the daemon is too old for namespaces or for this command (namespace: {address.Namespace})",
-        $"at {address}",
-        $"Upgrade the daemon, or run the command without --namespace and {GlobalOptions.NamespaceVariable}.");
 
     private static ErrorDto? Parse(ReadOnlySpan<byte> body)
     {

@@ -148,12 +148,8 @@ internal sealed class SshStream : ForwardStream
         if (code == 0)
             return;
         lock (_errors)
-            throw new IOException($"ssh exited with code {code}\n{_errors.ToString().Trim()}" + code switch
-            {
-                CommandNotFound => "\nssh must be installed here, and swarmnet on the remote user's PATH.",
-                // Version 0.2 and earlier have no dial-stdio command.
-                ExitCode.Usage => "\nThe remote swarmnet may be too old for ssh:// addresses.",
-                _ => "",
-            });
+            throw new IOException($"ssh exited with code {code}\n{_errors.ToString().Trim()}" + (code == CommandNotFound
+                ? "\nssh must be installed here, and swarmnet on the remote user's PATH."
+                : ""));
     }
 }

@@ -96,7 +96,7 @@ public sealed record DeploymentPlanDto
     /// <summary>After a submission: for each namespace, the stack revision whose rollout the client watches.</summary>
     public IReadOnlyDictionary<string, ulong>? Revisions { get; set; }
 
-    /// <summary>Absent if there is no one-shot, and while a manager is older than version 0.6.</summary>
+    /// <summary>Absent if there is no one-shot.</summary>
     public IReadOnlyList<OneShotVerdictDto>? OneShots { get; set; }
 
     /// <summary>After a submission: the warnings that concern no single request.</summary>
@@ -123,7 +123,7 @@ public sealed record DeploymentStatusDto
     /// <summary>How to remedy the failure, if its cause is known.</summary>
     public string? Hint { get; set; }
 
-    /// <summary>After a failure: whether the stack has a revision to roll back to. Absent before version 0.6.</summary>
+    /// <summary>After a failure: whether the stack has a revision to roll back to.</summary>
     public bool? CanRollBack { get; set; }
 
     /// <summary>The number of the revision that has superseded this one.</summary>

@@ -62,7 +62,7 @@ public sealed record PluginNodeDto
 
     /// <summary>
     /// <c>installed</c>, <c>starting</c>, <c>running</c>, <c>failed</c> (waits for its restart), <c>missing</c>,
-    /// <c>invalid</c>, <c>unsupported</c> (a daemon before 0.3) or <c>unknown</c> (the node did not respond).
+    /// <c>invalid</c>, <c>unsupported</c> (an outdated daemon) or <c>unknown</c> (the node did not respond).
     /// </summary>
     public string State { get; set; } = "";
 

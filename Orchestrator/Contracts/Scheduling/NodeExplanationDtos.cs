@@ -21,7 +21,6 @@ public sealed record NodeExplanationDto
 
     public NodeResourcesDto Capacity { get; set; } = new();
 
-    /// <summary>Null from a manager of version 0.1.</summary>
     public NodeNetworksDto? Networks { get; set; }
 
     /// <summary>Services with pending tasks, the longest waiting first.</summary>

@@ -29,8 +29,7 @@ public sealed record ServiceDto
     /// <summary>Not in Docker's API; absent unless the service is a one-shot.</summary>
     public OneShotDto? OneShot { get; set; }
 
-    /// <summary>Only with <c>rollout=true</c> and in the cluster watch stream, once no manager is older than 0.5.
-    /// </summary>
+    /// <summary>Only with <c>rollout=true</c> and in the cluster watch stream.</summary>
     public RolloutDto? Rollout { get; set; }
 
     /// <summary>URLs of the service's domains; only if the gateway uses ports other than 80 and 443.</summary>

@@ -90,7 +90,7 @@ public sealed record StackRollbackDto
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
-    /// <summary>Absent if there is no one-shot, and while a manager is older than version 0.6.</summary>
+    /// <summary>Absent if there is no one-shot.</summary>
     public IReadOnlyList<OneShotVerdictDto>? OneShots { get; set; }
 
     /// <summary>The number of the revision to follow; absent in a plan.</summary>

@@ -33,14 +33,14 @@ public sealed record BoundPathsDto
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
-    /// <summary>Set only when listing a namespace: all managers accept file uploads in place of bind mounts.</summary>
+    /// <summary>True when listing a namespace. Released clients upload no files without it.</summary>
     public bool AcceptsUploads { get; set; }
 
     /// <summary>Set only when listing a namespace: the names of removed, unpinned services with writable bind mounts.
     /// If one is deployed again, the client keeps its bind mounts, because its data may still be on a node.</summary>
     public IReadOnlyList<string> RemovedWriters { get; set; } = [];
 
-    /// <summary>The path table of the stack that a listing names. Null while a manager is older than 0.6.</summary>
+    /// <summary>The path table of the stack that a listing names.</summary>
     public IReadOnlyList<RecordedPathDto>? Recorded { get; set; }
 }
 
@@ -94,7 +94,7 @@ public sealed record PathNodesDto
     /// <summary>The host names of the nodes where a path is missing or an empty folder.</summary>
     public IReadOnlyList<string> EmptyNodes { get; set; } = [];
 
-    /// <summary>The IDs of the nodes where all paths exist, even as empty folders. Since version 0.6.</summary>
+    /// <summary>The IDs of the nodes where all paths exist, even as empty folders.</summary>
     public IReadOnlyList<string> ExistsOn { get; set; } = [];
 
     /// <summary>Every node of the cluster has responded.</summary>

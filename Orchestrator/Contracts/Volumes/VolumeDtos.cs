@@ -128,7 +128,7 @@ public sealed record VolumeCopyDto
     /// <summary>Recovery advice if the copy is not stale, but is missing or on a down or removed node.</summary>
     public string? Advice { get; set; }
 
-    /// <summary>Set if the node predates version 0.4, and so lets <c>docker run -v</c> mount a stale copy.</summary>
+    /// <summary>Set if the node is outdated, and so may let <c>docker run -v</c> mount a stale copy.</summary>
     public string? OlderNodeWarning { get; set; }
 }
 

@@ -15,13 +15,23 @@ public static class UpgradeGate
 
     /// <summary>Whether a daemon is older than <see cref="PreviousRelease"/>.</summary>
     /// <param name="version">as a daemon reports it, such as <c>0.6.0</c>; empty until a node has connected</param>
-    public static bool IsOutdated(string version)
-    {
-        var suffix = version.AsSpan().IndexOfAny('-', '+');
-        return Version.TryParse(suffix < 0 ? version : version.AsSpan(0, suffix), out var parsed) && parsed < Previous;
-    }
+    public static bool IsOutdated(string version) => ReleaseOf(version) is { } release && release < Previous;
+
+    /// <summary>Whether a version is older than this release. False for an unknown version.</summary>
+    public static bool IsOlder(string version) => ReleaseOf(version) is { } release && release <= Previous;
+
+    /// <summary>Whether a version is this release or a later one. False for an unknown version.</summary>
+    public static bool IsCurrent(string version) => ReleaseOf(version) is { } release && release > Previous;
 
     /// <summary>The reason why a node gets no new work, as the predicate of a sentence about the node.</summary>
     public static string DescribeOutdated(string version) =>
         $"runs swarmnet {version}, which gets no new work from this version: upgrade the node";
+
+    private static Version? ReleaseOf(string version)
+    {
+        var suffix = version.AsSpan().IndexOfAny('-', '+');
+        return Version.TryParse(suffix < 0 ? version : version.AsSpan(0, suffix), out var parsed)
+            ? new Version(parsed.Major, parsed.Minor)
+            : null;
+    }
 }

@@ -20,7 +20,7 @@ internal static class NamespaceCommands
 
     public static CliCommand BuildCreate() => new("namespace create", "Create a namespace.", async (cli, ct) =>
     {
-        await cli.Api.CreateNamespaceAsync(await RequestOfAsync(cli, ct), ct);
+        await cli.Api.CreateNamespaceAsync(RequestOf(cli), ct);
         cli.Out.WriteLine(cli.Arguments[0]);
     })
     {
@@ -32,7 +32,7 @@ internal static class NamespaceCommands
         "namespace update", "Change the quota or the queue settings of a namespace. A lower quota stops no task.",
         async (cli, ct) =>
         {
-            var request = await RequestOfAsync(cli, ct);
+            var request = RequestOf(cli);
             if (request.Quota == new QuotaDto() && request.Queue is null)
                 throw CliException.Usage("nothing to change", null, "See: swarmnet namespace update --help");
             await cli.Api.UpdateNamespaceAsync(request, ct);
@@ -79,9 +79,9 @@ internal static class NamespaceCommands
             new[] { read(ns.Used ?? new()) ?? 0, read(ns.Quota) }.OfType<long>()
                 .Select(value => format(value).ToString(CultureInfo.InvariantCulture))));
 
-    private static async Task<NamespaceDto> RequestOfAsync(Invocation cli, CancellationToken ct)
+    private static NamespaceDto RequestOf(Invocation cli)
     {
-        var request = new NamespaceDto
+        return new NamespaceDto
         {
             Name = cli.Arguments[0],
             Quota = new QuotaDto
@@ -93,9 +93,6 @@ internal static class NamespaceCommands
             },
             Queue = QueueFlags.Read(cli),
         };
-        if (request.Queue is not null)
-            await cli.Api.ListQueuesAsync(ct); // fails before version 0.3, which would ignore the settings
-        return request;
 
         long? Limit(string flag, Func<string, long> parse) =>
             cli.Parse(flag, text => text == Unlimited ? -1 : NonNegative(parse(text)));

@@ -1,29 +1,18 @@
-using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Backups;
 
 /// <summary>API calls for backups through restic. An empty volume name selects the cluster state.</summary>
 internal static class VolumeBackupClient
 {
-    /// <summary>Throws if a manager is older than 0.4, because it would ignore the newer fields of a policy.</summary>
-    public static async Task RequireBackupFeatureAsync(this ApiClient api, string feature, CancellationToken ct)
-    {
-        if (await api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
-            throw new CliException(
-                ExitCode.Failed, $"{feature} requires version 0.4, so nothing was sent", null, "Upgrade all managers.");
-    }
-
     public static Task<IReadOnlyList<BackupPolicyDto>> ListBackupPoliciesAsync(
         this ApiClient api, CancellationToken ct) =>
         api.GetAsync("/swarmnet/v1/volume-backups", () => VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto, ct);
 
-    /// <returns>null if the caller lacks the permission, or before version 0.3</returns>
+    /// <returns>null if the caller lacks the permission</returns>
     public static Task<IReadOnlyList<BackupPolicyDto>?> TryListBackupPoliciesAsync(
         this ApiClient api, CancellationToken ct) => OptionalCall.TryAsync(
-        () => api.ListBackupPoliciesAsync(ct), e => e.Status is 403 or 404 || PathClient.IsUnsupported(e));
+        () => api.ListBackupPoliciesAsync(ct), e => e.Status is 403 or 404);
 
     public static Task<BackupPolicyDto> GetBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.GetAsync(PathOf(volume), () => VolumeBackupJson.Wire.BackupPolicyDto, ct);
@@ -36,16 +25,13 @@ internal static class VolumeBackupClient
     public static Task RemoveBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.DeleteAsync(PathOf(volume), ct);
 
-    public static async Task<BackupResponseDto> StartBackupAsync(
+    public static Task<BackupResponseDto> StartBackupAsync(
         this ApiClient api, string volume, bool acceptsData, CancellationToken ct)
     {
         if (acceptsData && volume.Length == 0)
             throw CliException.Usage("--accept applies only to volumes");
         var path = PathOf(volume, acceptsData ? "/accept" : "/runs");
-        return await OptionalCall.TryAsync(
-                () => api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct),
-                e => acceptsData && e.Code != ErrorCodes.UpgradeRequired && PathClient.IsUnsupported(e))
-            ?? throw new CliException(ExitCode.Failed, "--accept requires version 0.4", null, "Upgrade all managers.");
+        return api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct);
     }
 
     public static Task<IReadOnlyList<BackupRunDto>> ListBackupRunsAsync(

@@ -142,10 +142,6 @@ internal static class VolumeBackupCommand
             ?? (command is null ? old.Consistency : "command");
         var schedule = cli.Text("--schedule") ?? basePolicy.Schedule;
         var members = cli.Choice("--members", "all", "one");
-        if (members == "one")
-            await cli.Api.RequireBackupFeatureAsync("--members one", ct);
-        if (restore is [_, ..])
-            await cli.Api.RequireBackupFeatureAsync("--restore-command", ct);
         // The manager keeps a stored command that the request omits. But a volume such as db-1 that only inherits the
         // policy of db-{{.Task.Slot}} has no stored command, so the inherited one must be sent.
         var hasOwnPolicy = old.Volume == volume;

@@ -46,9 +46,6 @@ internal static class AcmeSettingsCommand
         {
             changes.DnsAdd = cli.ParseEach("--acme-dns-add", DnsDomainSyntax.Parse);
             changes.DnsRemove = cli.List("--acme-dns-rm");
-            // Version 0.3 would ignore these fields.
-            if ((await cli.Api.InspectAcmeAsync(ct)).Read().Dns is null)
-                throw new CliException(ExitCode.Failed, "this manager is too old for DNS-01: upgrade the managers");
         }
         if (changes != new AcmeSettingsDto())
             await cli.Api.UpdateAcmeAsync(changes, ct);

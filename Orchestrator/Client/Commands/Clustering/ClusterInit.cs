@@ -21,13 +21,11 @@ internal static class ClusterInit
         ],
     };
 
-    private const string Force = "--force-new-cluster";
+    public const string Force = "--force-new-cluster";
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var spec = new SwarmSpecDto();
-        await PrometheusFlags.RequireSupportAsync(cli, ct);
-        await ClusterLabels.RequireEvictionSupportAsync(cli, ct);
         ClusterSettings.Apply(cli, spec);
         var request = new SwarmInitDto
         {
@@ -44,7 +42,6 @@ internal static class ClusterInit
             Spec = spec,
             AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false,
         };
-        await ClusterLabels.RequireWeightsSupportAsync(cli, ct);
         var id = await cli.Api.InitSwarmAsync(request, ct);
         if (request.ForceNewCluster)
         {

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Core.Names;
@@ -44,14 +43,6 @@ internal static class ClusterLabels
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false; true in upgraded clusters)"),
     ];
-
-    /// <summary>Versions before 0.3 would store the label and ignore it.</summary>
-    public static Task RequireEvictionSupportAsync(Invocation cli, CancellationToken ct) =>
-        cli.IsOn(MemoryEviction) ? cli.Api.RequireFormatAsync(Formats.Usage, MemoryEviction, ct) : Task.CompletedTask;
-
-    /// <inheritdoc cref="RequireEvictionSupportAsync"/>
-    public static Task RequireWeightsSupportAsync(Invocation cli, CancellationToken ct) =>
-        cli.Has(UsageWeights) ? cli.Api.RequireFormatAsync(Formats.Usage, UsageWeights, ct) : Task.CompletedTask;
 
     public static void Apply(Invocation cli, SwarmSpecDto spec)
     {

@@ -10,12 +10,9 @@ internal static class ClusterUpdate
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        await PrometheusFlags.RequireSupportAsync(cli, ct);
-        await ClusterLabels.RequireEvictionSupportAsync(cli, ct);
         var swarm = await cli.Api.GetSwarmAsync(ct);
         if (!ClusterSettings.Apply(cli, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
-        await ClusterLabels.RequireWeightsSupportAsync(cli, ct);
         await cli.Api.UpdateSwarmAsync(swarm, ct);
         cli.Error.WriteLine(cli.IsOn(ClusterLabels.MemoryEviction)
             ? "Cluster updated. Tasks are evicted from nodes under memory pressure."

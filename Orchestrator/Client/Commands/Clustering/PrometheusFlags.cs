@@ -1,9 +1,7 @@
 using System.CommandLine;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Clustering;
 
@@ -19,12 +17,6 @@ internal static class PrometheusFlags
         Flag.Text(Credentials, "File with USER:PASSWORD or a bearer token for the Prometheus server; - reads "
             + "standard input, and an empty value removes them", "file"),
     ];
-
-    /// <summary>Versions before 0.3 would store the credentials as a label that every user can read.</summary>
-    public static Task RequireSupportAsync(Invocation cli, CancellationToken ct) =>
-        cli.Has(Url) || cli.Has(Credentials)
-            ? cli.Api.RequireFormatAsync(AutoscaleOptions.Query.RequiredFormat, Url, ct)
-            : Task.CompletedTask;
 
     public static void Apply(Invocation cli, SwarmSpecDto spec)
     {

@@ -24,9 +24,7 @@ internal sealed record PlacementEdit(uint? HttpPort, uint? HttpsPort, string[] A
     {
         if (IsEmpty)
             return settings;
-        // Version 0.3 sends no constraints.
-        var constraints = settings.Constraints?.ToList() ?? throw new CliException(
-            ExitCode.Failed, "the manager does not support the gateway's ports and constraints", null, "Upgrade it.");
+        var constraints = settings.Constraints?.ToList() ?? [];
         foreach (var removed in Removed)
             if (constraints.RemoveAll(text => Constraint.Canonicalize(text) == Constraint.Canonicalize(removed)) == 0)
                 throw new CliException(

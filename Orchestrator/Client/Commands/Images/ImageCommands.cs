@@ -69,7 +69,7 @@ internal static class ImageCommands
         var path = cli.Text(Input);
         if (path is "" || (path is null && tags.Count == 0))
             throw CliException.Usage("no image is specified", null, $"Name an image, or an archive with {Input} FILE.");
-        await RequireSupportAsync(cli, ct);
+        await RequireAccessAsync(cli, ct);
         if (path is not null)
             await PushAllAsync(ImageSource.FromArchiveAsync(cli, path, tags, ct));
         else
@@ -88,12 +88,11 @@ internal static class ImageCommands
         }
     }
 
-    /// <summary>Fails before a long build or export if the daemon is older than version 0.3.</summary>
-    public static async Task RequireSupportAsync(Invocation cli, CancellationToken ct)
+    /// <summary>Fails before a long build or export if the cluster would refuse the push.</summary>
+    public static async Task RequireAccessAsync(Invocation cli, CancellationToken ct)
     {
-        if (await OptionalCall.TryAsync(() => cli.Api.ListPushedImagesAsync(ct), e => e.Status == 404) is null)
-            throw new CliException(
-                ExitCode.Failed, "this daemon's version of swarmnet cannot push images", null, "Upgrade the managers.");
+        await cli.Api.ListPushedImagesAsync(ct);
+        await cli.Api.RequireWritableAsync(ct);
     }
 
     private static async Task ListAsync(Invocation cli, CancellationToken ct)

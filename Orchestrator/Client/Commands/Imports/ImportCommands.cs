@@ -77,7 +77,10 @@ internal static class ImportCommands
             if (flags.Any(flag => flag.Name == All) && cli.IsOn(All) == hasNames)
                 throw CliException.Usage($"name the stacks, or use {All}, but not both");
             using var import = new ImportRun(cli, flags);
-            await run(import, await import.ReadAsync(ct), ct);
+            var state = await import.ReadAsync(ct);
+            if (run != PlanAsync) // before any change to the old swarm
+                await cli.Api.RequireWritableAsync(ct);
+            await run(import, state, ct);
         }
     }
 

@@ -86,7 +86,7 @@ internal static class NewClusterClient
     {
         string Label(string name) => (string?)container["Labels"]?[name] ?? "";
 
-        // "/HOST/NAME" comes after the engine's own names, in which a legacy link also has three parts.
+        // "/HOST/NAME" comes after the engine's own names, in which a --link alias also has three parts.
         var name = Items(container["Names"]).Select(x => ((string)x!).Split('/'))
             .LastOrDefault(parts => parts.Length == 3);
         return new(name?.ElementAtOrDefault(1) ?? "", (string?)container["Id"] ?? "", name?[^1] ?? "")

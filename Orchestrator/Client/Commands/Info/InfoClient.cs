@@ -15,6 +15,9 @@ internal static class InfoClient
     public static Task<EngineVersionDto> GetVersionAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync("/version", () => WireJson.Default.EngineVersionDto, ct);
 
+    public static Task<FeaturesDto> GetFeaturesAsync(this ApiClient api, CancellationToken ct) =>
+        api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct);
+
     public static Task<LogLevelDto> GetLogLevelAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync(LogLevelPath, () => WireJson.Default.LogLevelDto, ct);
 

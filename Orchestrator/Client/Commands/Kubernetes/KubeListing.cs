@@ -1,7 +1,7 @@
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
@@ -42,7 +42,7 @@ internal static class KubeListing
                 if ((await cli.Api.ExplainServiceAsync(item.Service.Id, ct)).Autoscaling is { } scaling)
                     rows.Add(AutoscalerRows.Of(item, scaling));
         if (kinds.Contains(KubeKind.Service))
-            rows.AddRange(KubeServiceRows.Of(await StackState.TryListNamesAsync(cli, null, ct), services));
+            rows.AddRange(KubeServiceRows.Of(await cli.Api.ListVisibleServiceNamesAsync(null, ct), services));
         return [.. rows.OrderBy(row => row.Name.Name, NaturalOrder.Instance)];
     }
 

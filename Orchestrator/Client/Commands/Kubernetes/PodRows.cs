@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -116,7 +115,7 @@ internal static class PodRows
         _ when HasEnded(task) => "Error",
         _ when !IsActive(task) => "Terminating",
         "new" or "allocated" or "pending" => "Pending",
-        _ when task.Status.Restarting ?? LegacyErrors.IsRestarting(task.Status) => "CrashLoopBackOff",
+        _ when task.Status.Restarting == true => "CrashLoopBackOff",
         "running" => "Running",
         "starting" => InitProgress(task) ?? "Running",
         _ when followsFailure && task.DesiredState == "ready" => "CrashLoopBackOff",

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Transport;
+using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Commands.Machines;
 
@@ -43,7 +44,8 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
         Report("connecting");
         _shell = new MachineShell(context.StartSsh(address.ShellArguments), context.Clock);
         _handler = new MachineApiHandler(_shell);
-        _api = new ApiClient(ApiAddress.OverSsh(address, _handler), context.Clock) { Timeout = RequestTimeout };
+        var daemon = ApiAddress.OverSsh(address, _handler) with { Gate = new WriteGate(isOpen: false) };
+        _api = new ApiClient(daemon, context.Clock) { Timeout = RequestTimeout };
         await _shell.OpenAsync(ct);
     }
 
@@ -66,6 +68,13 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
         {
             // The service is stopped.
         }
+        catch (CliException e) when (e.Status is null)
+        {
+            var output = await OptionalCall.TryAsync(
+                () => Shell.RunAsync("run the binary", ["installed_version"], ct), _ => true);
+            UpgradePath.RequireQueryable(VersionIn(output ?? "") ?? "");
+            throw;
+        }
     }
 
     /// <summary>Copies the executable next to its destination, and runs it once.</summary>
@@ -76,12 +85,12 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
         var length = binary.Content.Length.ToString(CultureInfo.InvariantCulture);
         await Shell.SendAsync("copy the binary", ["receive", length, binary.Digest], binary.Content, ct);
         var output = await Shell.RunAsync("run the binary", ["staged_version"], ct);
-        return output.Split('\n').FirstOrDefault(line => line.StartsWith(VersionPrefix, StringComparison.Ordinal))
-            ?[VersionPrefix.Length..]
-            ?? throw new CliException(
-                ExitCode.Failed, "the binary is not swarmnet, or does not run on this host",
-                MachineShell.Excerpt(output));
+        return VersionIn(output) ?? throw new CliException(
+            ExitCode.Failed, "the binary is not swarmnet, or does not run on this host", MachineShell.Excerpt(output));
     }
+
+    private static string? VersionIn(string output) => output.Split('\n')
+        .FirstOrDefault(line => line.StartsWith(VersionPrefix, StringComparison.Ordinal))?[VersionPrefix.Length..];
 
     /// <summary>Puts the staged executable and the unit in place. The daemon keeps running.</summary>
     public async Task InstallAsync(Installation installation, CancellationToken ct)

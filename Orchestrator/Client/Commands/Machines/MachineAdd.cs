@@ -66,6 +66,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         var existingCluster = selected ?? namedManager?.Api;
         var bootstrapHost = existingCluster is null ? ChooseBootstrapHost() : null;
         var nodes = existingCluster is null ? [] : await existingCluster.ListNodesAsync(null, ct);
+        await (existingCluster?.RequireWritableAsync(ct) ?? Task.CompletedTask);
         var planner = new AddPlanner(nodes, binaries, cli.IsOn("--manager"), cli.Text(Advertise));
         await group.PlanEachAsync(machine => Plan(planner, machine, machine == bootstrapHost));
         if (bootstrapHost?.Failure is not null)

@@ -8,10 +8,17 @@ namespace Orchestrator.Client.Commands.Machines;
 internal sealed class MachineApiHandler(MachineShell shell) : HttpMessageHandler
 {
     /// <exception cref="IOException">not an HTTP response; the text may hold a secret and is not shown</exception>
-    public static HttpResponseMessage Parse(string text) =>
-        text.Split("\r\n\r\n", 2) is [var head, var body] && StatusOf(head) is int status and >= 100 and < 600
-            ? new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent(body) }
-            : throw new IOException("the daemon closed the connection without a response");
+    public static HttpResponseMessage Parse(string text)
+    {
+        if (text.Split("\r\n\r\n", 2) is not [var head, var body]
+            || StatusOf(head) is not (>= 100 and < 600 and var status))
+            throw new IOException("the daemon closed the connection without a response");
+        var response = new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent(body) };
+        foreach (var line in head.Split("\r\n").Skip(1))
+            if (line.Split(": ", 2) is ["Server", var server])
+                response.Headers.TryAddWithoutValidation("Server", server);
+        return response;
+    }
 
     /// <returns>null unless the text starts with an HTTP/1.x status line</returns>
     private static int? StatusOf(string head) => head.Split([' ', '\r'], 3) is [var version, var code, ..]

@@ -13,6 +13,9 @@ internal sealed record MachineBinary(ReadOnlyMemory<byte> Content, string Digest
     private const int MaxBytes = 512 << 20;
     private const int MachineOffset = 18;
 
+    /// <summary>The version in the name of a release's archive; null for another binary.</summary>
+    public string? Release { get; init; }
+
     /// <summary>The files of <c>--binary</c>, or else this program.</summary>
     public static IReadOnlyList<MachineBinary> Load(Invocation cli)
     {

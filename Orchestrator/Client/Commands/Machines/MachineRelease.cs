@@ -50,7 +50,7 @@ internal sealed class MachineRelease
                 var archive = await ReadAsync(file, ct);
                 if (Convert.ToHexStringLower(SHA256.HashData(archive)) != digest)
                     throw new FormatException($"its checksum differs from the one in {Checksums}");
-                binaries.Add(Unpack(archive));
+                binaries.Add(Unpack(archive) with { Release = file.Split('-')[1] });
             }
             return binaries;
         }

@@ -83,7 +83,7 @@ internal sealed class MachineRemove(
         RemovalPlanner.RequireNamed(node, expected);
         if (node is null)
             return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
-        var data = await NodeVolumes.CheckRemovalAsync(cli, node.Id, ct);
+        var data = await cli.Api.CheckNodeRemovalAsync(node.Id, ct);
         var plan = RemovalPlanner.Plan(
             node, machine.Info?.Swarm.NodeId == node.Id, nodes, data.Volumes, cli.IsOn("--force"));
         if (!plan.DeletesCluster && !cli.IsOn("--force") && data.PathWarnings.Count > 0)
@@ -101,6 +101,8 @@ internal sealed class MachineRemove(
     private async Task RemoveAsync(Machine machine, RemovalPlan plan, CancellationToken ct)
     {
         var id = plan.Node?.Id ?? "";
+        if (plan is { Node: not null, DeletesCluster: false }) // otherwise the host could leave, and its node remain
+            await cli.Api.RequireWritableAsync(ct);
         if (plan.Drains)
             await DrainAsync(machine, id, ct);
         if (plan.Demotes)
@@ -132,7 +134,7 @@ internal sealed class MachineRemove(
         var views = await NamespaceView.AllAsync(cli, ct);
         await machine.WaitAsync("drain", DrainTimeout, async () =>
         {
-            var tasks = await DrainWatcher.RemainingAsync(views, await cli.Api.GetNodeAsync(id, ct), ct);
+            var tasks = await DrainWatcher.RemainingAsync(views, id, ct);
             return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? $"tasks on the node: {tasks.Count}" : null;
         }, ct);
     }

@@ -3,6 +3,7 @@ using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Transport;
+using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Commands.Machines;
 
@@ -74,6 +75,9 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         var cluster = selected
             ?? group.Working.FirstOrDefault(machine => machine.Info?.Swarm.ControlAvailable == true)?.Api;
         var nodes = cluster is null ? null : await cluster.ListNodesAsync(null, ct);
+        var path = cluster is null ? null : await UpgradePath.ReadAsync(cluster, nodes!, ct);
+        foreach (var binary in binaries)
+            path?.RequireNoSkip(binary.Release);
         await group.PlanEachAsync(machine => Plan(machine, nodes, binaries));
         group.ThrowIfFailed(NothingChanged);
         var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList(); // workers first, the leader last
@@ -84,6 +88,8 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         }
         await group.InParallelAsync(order, machine => StageAsync(machine, ct), ct);
         group.ThrowIfFailed(NothingChanged);
+        foreach (var version in _stagedVersions.Values) // an archive's name does not prove its content
+            path?.RequireNoSkip(version);
         await RestartInOrderAsync(order, cluster, ct);
         if (nodes?.Where(node => _plans.Values.All(plan => plan.Node?.Id != node.Id)).ToList() is [_, ..] others)
             cli.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");

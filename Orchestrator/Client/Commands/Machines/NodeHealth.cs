@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Machines;
 
 internal static class NodeHealth
 {
-    /// <summary>Searches the node list, because a daemon before version 0.3 supports only that request.</summary>
+    /// <summary>Returns null for a node that the managers do not list.</summary>
     public static async Task<NodeDto?> FindAsync(ApiClient cluster, string id, CancellationToken ct) =>
         (await cluster.ListNodesAsync(null, ct)).FirstOrDefault(node => node.Id == id);
 

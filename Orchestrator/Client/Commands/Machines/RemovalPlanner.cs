@@ -25,9 +25,6 @@ internal sealed record RemovalPlan(NodeDto? Node, bool Leaves, bool DeletesClust
 /// <summary>The decisions of <c>machine rm</c>. Pure.</summary>
 internal static class RemovalPlanner
 {
-    /// <summary>The first version that accepts a leave request through ssh.</summary>
-    private static readonly Version OldestVersion = new(0, 3);
-
     /// <summary>Finds the host's node. If the host has left the cluster, its recorded node must be down.</summary>
     /// <exception cref="CliException">the host's membership is unknown, or is that of another cluster</exception>
     public static NodeDto? NodeOf(
@@ -37,13 +34,8 @@ internal static class RemovalPlanner
         if (isStoppedOrLocked)
             throw Conflict("the host's daemon is stopped or locked", "Start or unlock it first.");
         if (info is { Swarm.LocalNodeState: not "inactive" })
-        {
-            if (MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)
-                throw Conflict($"the host runs version {version}, which this command cannot remove",
-                    "Run \"swarmnet machine upgrade\" first, or \"swarmnet leave\" on the host.");
             return nodes.FirstOrDefault(node => node.Id == info.Swarm.NodeId) ?? throw new CliException(
                 ExitCode.Conflict, "the host is a node of another cluster and was not changed");
-        }
         var node = nodes.FirstOrDefault(node => node.Status.State == "down" && isRecorded(node));
         return node is null && facts.UnitState != "loaded"
             ? throw new CliException(ExitCode.NotFound, "the host is not a node, and has no swarmnet service")

@@ -102,7 +102,9 @@ receive() { # receive BYTES DIGEST: from standard input
     sync "$staged"
 }
 
-staged_version() { "$staged" --host unix:///dev/null version 2>&1 || true; } # no daemon is needed
+version_of() { "$1" --host unix:///dev/null version 2>&1 || true; } # no daemon is needed
+staged_version() { version_of "$staged"; }
+installed_version() { version_of "$binary"; }
 
 # Output goes to a file, so that a lost connection cannot interrupt dpkg.
 install_packages() {
@@ -180,25 +182,7 @@ ExecStartPost=-$(command -v chown) $1 $socket
     chown "$1" "$socket"
 }
 
-# Versions before 0.3 have no dial-stdio. Their commands print the two documents that an upgrade needs.
-legacy_request() {
-    case $1 in
-        'GET /info '*) body=$(client info --format '{{json .}}') ;;
-        'GET /nodes '*)
-            nodes=$(client node ls -q)
-            # shellcheck disable=SC2086 # several IDs
-            body=$(client node inspect $nodes)
-            ;;
-        *) echo "this version of swarmnet is too old; upgrade it first: swarmnet machine upgrade"; exit 1 ;;
-    esac
-    printf 'HTTP/1.0 200 OK\r\n\r\n%s' "$body"
-}
-
 request() { # request TEXT: one HTTP exchange with the daemon
-    if ! "$binary" system dial-stdio --help >/dev/null 2>&1; then
-        legacy_request "$1"
-        return
-    fi
     # dial-stdio ends with its input, so the input is a pipe that stays open.
     folder=$(mktemp -d -p "${temporary:-/run}")
     mkfifo "$folder/input"

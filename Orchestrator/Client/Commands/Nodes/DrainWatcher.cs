@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;
@@ -28,9 +27,9 @@ internal static class DrainWatcher
         {
             namespaces ??= await NamespaceView.AllAsync(cli, ct);
             var current = await RequireDrainingAsync(cli, node, ct);
-            var tasks = await RemainingAsync(namespaces, current, ct);
+            var tasks = await RemainingAsync(namespaces, current.Id, ct);
             namespaces = [.. tasks.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
-            var progress = tasks.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(tasks, ct);
+            var progress = tasks.Count == 0 ? "no tasks remain on the node" : Describe(tasks);
             if (progress != reported)
                 cli.Error.WriteLine(reported = progress);
             var blocked = BlockedReason(tasks);
@@ -60,17 +59,23 @@ internal static class DrainWatcher
 
     /// <summary>Fails if access to any namespace is denied, because tasks may remain there.</summary>
     public static async Task<List<RemainingTask>> RemainingAsync(
-        IReadOnlyList<NamespaceView> namespaces, NodeDto node, CancellationToken ct)
+        IReadOnlyList<NamespaceView> namespaces, string nodeId, CancellationToken ct)
     {
         List<RemainingTask> tasks = [];
         foreach (var view in namespaces)
             tasks.AddRange(
-                from row in await TaskListing.RowsAsync(view.Cli, [new("node", node.Id)], named: true, ct)
-                let drain = row.Task.Status.Drain ?? LegacyDrains.StatusOf(row.Task, node)
+                from row in await TaskListing.RowsAsync(view.Cli, [new("node", nodeId)], named: true, ct)
+                let drain = row.Task.Status.Drain ?? WithoutDrain(row.Task)
                 where drain.State != TaskDrainDto.Done
                 select new RemainingTask(view, row, drain));
         return tasks;
     }
+
+    /// <summary>The managers give no verdict unless the node is drained, and the drain may have just been cancelled.
+    /// </summary>
+    private static TaskDrainDto WithoutDrain(TaskDto task) => TaskStateNames.IsTerminal(task.Status.State)
+        ? new() { State = TaskDrainDto.Done }
+        : new() { State = TaskDrainDto.Leaving, Message = "keeps running: the node is not drained" };
 
     /// <returns>null unless a task is blocked, as by its service's disruption budget</returns>
     public static string? BlockedReason(IEnumerable<RemainingTask> tasks) => (
@@ -79,15 +84,12 @@ internal static class DrainWatcher
         select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {task.Drain.BlockedBy}")
         .FirstOrDefault();
 
-    private static async Task<string> DescribeAsync(List<RemainingTask> tasks, CancellationToken ct)
+    private static string Describe(List<RemainingTask> tasks)
     {
         var lines = new List<string> { $"{DecisionText.Count(tasks.Count, "task")} remaining on the node" };
         foreach (var (view, row, drain) in tasks.Where(task => task.Row.Task.ServiceId is not null)
             .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
-        {
-            var reason = drain.Message ?? await LegacyDrains.ReasonAsync(view.Cli, row, ct);
-            lines.Add(view.Cli.Hints.Apply($"  {view.Qualify(row.Name)} {reason}"));
-        }
+            lines.Add(view.Cli.Hints.Apply($"  {view.Qualify(row.Name)} {drain.Message}"));
         return string.Join('\n', lines);
     }
 }

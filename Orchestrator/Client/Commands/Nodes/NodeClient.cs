@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;
@@ -47,12 +46,10 @@ internal static class NodeClient
         static string JsonOf(NodeSpecDto value) => JsonSerializer.Serialize(value, WireJson.Default.NodeSpecDto);
     }
 
-    /// <returns>null before version 0.5</returns>
-    public static Task<NodeRemovalDto?> CheckNodeRemovalAsync(
-        this ApiClient api, ApiAddress address, string name, CancellationToken ct) => OptionalCall.TryAsync(
-        () => api.GetAsync(
-            ApiQuery.Path("swarmnet/v1/nodes", name, "/removal"), () => NodeReplacementJson.Wire.NodeRemovalDto, ct),
-        e => LegacyErrors.IsUnknownRoute(e, address));
+    /// <summary>Requests the data, in all namespaces, that removing the node would leave on its host.</summary>
+    public static Task<NodeRemovalDto> CheckNodeRemovalAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.Path("swarmnet/v1/nodes", name, "/removal"), () => NodeReplacementJson.Wire.NodeRemovalDto, ct);
 
     public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("nodes", name), ("force", force ? "1" : null)), ct);

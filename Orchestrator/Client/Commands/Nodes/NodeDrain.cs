@@ -40,8 +40,6 @@ internal static class NodeDrain
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
         if (movesVolumes)
         {
-            // Versions before 0.3 lack this route. They would accept the label, but stop the tasks.
-            await cli.Api.GetNodeVolumeMovesAsync(node.Id, ct);
             // A new value makes the managers retry the volumes that an earlier drain could not move.
             spec.Labels = KeyValues.With(
                 spec.Labels, $"{LabelNames.MoveVolumes}={cli.Now.ToString("O", CultureInfo.InvariantCulture)}");

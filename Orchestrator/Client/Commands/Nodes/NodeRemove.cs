@@ -22,8 +22,8 @@ internal static class NodeRemove
 
     private static async Task WarnAsync(Invocation cli, string name, CancellationToken ct)
     {
-        // Versions before 0.3 track no volumes, and the removal reports all other errors.
-        if (await OptionalCall.TryAsync(() => NodeVolumes.CheckRemovalAsync(cli, name, ct), _ => true) is { } data)
+        // The removal reports all errors.
+        if (await OptionalCall.TryAsync(() => cli.Api.CheckNodeRemovalAsync(name, ct), _ => true) is { } data)
             foreach (var warning in data.VolumeWarnings.Concat(data.PathWarnings))
                 cli.WarnOnce(warning);
     }

@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Backups;
 using Orchestrator.Client.Commands.Volumes;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Transport;
 
@@ -65,9 +64,7 @@ internal sealed class NodeReplace(Invocation cli)
         {
             using var api = new ApiClient(view.Cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
             var node = plan?.NodeId ?? cli.Arguments[0];
-            plan = await OptionalCall.TryAsync(() => api.PlanReplacementAsync(node, ct), LegacyErrors.IsUnknownRoute)
-                ?? throw new CliException(
-                    ExitCode.Failed, "node replace requires version 0.4", null, "Upgrade the managers.");
+            plan = await api.PlanReplacementAsync(node, ct);
             _volumes.AddRange(plan.Volumes.Select(volume => new LostVolume(view, volume)));
             _warnings.AddRange(plan.Warnings.Select(warning => (view, warning)));
         }

@@ -3,36 +3,16 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Warns about the local volume data that tasks lose access to when a node is drained or removed.</summary>
+/// <summary>Warns about the local volume data that tasks lose access to when a node is drained.</summary>
 internal static class NodeVolumes
 {
-    /// <summary>Requests the data, in all namespaces, that removing the node would leave on its host.</summary>
-    public static async Task<NodeRemovalDto> CheckRemovalAsync(Invocation cli, string node, CancellationToken ct)
-    {
-        if (await cli.Api.CheckNodeRemovalAsync(cli.Address, node, ct) is { } data)
-            return data;
-        // Managers before version 0.5 lack that endpoint, so derive the result from the node's copies of volumes.
-        List<string> volumes = [];
-        foreach (var view in await NamespaceView.AllAsync(cli, ct))
-            volumes.AddRange(
-                from volume in await view.Cli.Api.ListVolumesAsync(node, ct)
-                where volume.Copies.Any(copy => copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused)
-                select view.Qualify(volume.Name));
-        return new NodeRemovalDto
-        {
-            Volumes = volumes,
-            VolumeWarnings = volumes.ConvertAll(name => $"volume {name} stays on node {node}."),
-            PathWarnings = await cli.Api.ListPathWarningsAsync(node, ct),
-        };
-    }
-
     public static Task<string> DrainWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
         CollectWarningsAsync(
             cli, node, (view, name, copy) => copy.Slots.Count > 0 ? DrainWarning(view, name, copy) : "", ct);
 
     /// <summary>The warnings for a drain that also moves the volumes.</summary>
     public static Task<string> MoveWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
-        CollectWarningsAsync(cli, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
+        CollectWarningsAsync(cli, node, (_, _, copy) => VolumeCalls.OutdatedNodeWarnings([copy]), ct);
 
     /// <summary>The warnings for a drain with an explicit deadline, at which every task is stopped.</summary>
     public static Task<string> DeadlineWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
@@ -57,7 +37,7 @@ internal static class NodeVolumes
         }
         catch (CliException)
         {
-            return ""; // versions before 0.3 track no volumes, and the node command reports all other errors
+            return ""; // the node command reports all errors
         }
     }
 
@@ -77,6 +57,6 @@ internal static class NodeVolumes
         if (copy.FailsOver.Count > 0)
             text += $"{(waiting.Count > 0 ? "\n " : "")} {string.Join(", ", copy.FailsOver)} will start elsewhere "
                 + "without its data (volume failover).";
-        return text + "\n" + (copy.FailsOver.Count > 0 ? VolumeCalls.OlderNodeWarnings([copy]) : "");
+        return text + "\n" + (copy.FailsOver.Count > 0 ? VolumeCalls.OutdatedNodeWarnings([copy]) : "");
     }
 }

@@ -1,6 +1,4 @@
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Plugins;
 
@@ -10,9 +8,6 @@ internal static class PluginClient
 
     public static ArgumentKind Kind { get; } = new("plugin", async (api, ct) =>
         (await api.ListPluginsAsync(ct)).Select(plugin => plugin.Name));
-
-    public static Task RequirePluginsAsync(this ApiClient api, CancellationToken ct) =>
-        api.RequireFormatAsync(Formats.Plugins, "plugins", ct);
 
     public static Task<IReadOnlyList<ClusterPluginDto>> ListPluginsAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync($"/{Collection}", () => PluginJson.Wire.IReadOnlyListClusterPluginDto, ct);

@@ -13,13 +13,10 @@ internal static class PluginCommands
     };
 
     public static CliCommand BuildInspect() => new(
-        "plugin inspect", "Show the settings of plugins and their state on each node.", async (cli, ct) =>
-        {
-            await cli.Api.RequirePluginsAsync(ct);
-            return await InspectRun.ShowAsync(
+        "plugin inspect", "Show the settings of plugins and their state on each node.", (cli, ct) =>
+            InspectRun.ShowAsync(
                 cli, name => NameSearch.WithHintAsync(cli, PluginClient.Kind, name, cli.Api.InspectPluginAsync, ct),
-                plugin => WritePretty(cli, plugin));
-        })
+                plugin => WritePretty(cli, plugin)))
     {
         Examples = ["swarmnet plugin inspect --pretty policy"],
         Names = PluginClient.Kind,
@@ -27,12 +24,9 @@ internal static class PluginCommands
     };
 
     public static CliCommand BuildDisable() => new(
-        "plugin disable", "Stop plugins on all nodes. Their settings are kept.", async (cli, ct) =>
-        {
-            await cli.Api.RequirePluginsAsync(ct);
-            return await BatchRun.EchoEachAsync(
-                cli, name => NameSearch.WithHintAsync(cli, PluginClient.Kind, name, cli.Api.DisablePluginAsync, ct));
-        })
+        "plugin disable", "Stop plugins on all nodes. Their settings are kept.", (cli, ct) =>
+            BatchRun.EchoEachAsync(
+                cli, name => NameSearch.WithHintAsync(cli, PluginClient.Kind, name, cli.Api.DisablePluginAsync, ct)))
     {
         Examples = ["swarmnet plugin disable policy"], Names = PluginClient.Kind,
     };
@@ -54,7 +48,6 @@ internal static class PluginCommands
                 new("Description", "DESCRIPTION", plugin => plugin.Description),
                 new("Author", "AUTHOR", plugin => plugin.Author, IsShown: false),
             ]);
-        await cli.Api.RequirePluginsAsync(ct);
         var plugins = await cli.Api.ListPluginsAsync(ct);
         view.Write(cli.Out, plugins, cli.IsOn("--quiet") ? "{{.Name}}" : cli.Text("--format"));
     }

@@ -58,7 +58,6 @@ internal static class PluginUpdateCommands
         var waits = enables || update is not { Settings.Count: 0, Unset.Count: 0, Timeout: null };
         if (!waits && update.OnFailure is null)
             throw CliException.Usage("nothing to change", null, "Give KEY=VALUE or a flag: swarmnet plugin set --help");
-        await cli.Api.RequirePluginsAsync(ct);
         foreach (var warning in (await cli.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
             cli.Error.WriteLine($"Warning: {warning}");
         if (waits && !cli.IsOn("--detach"))

@@ -17,7 +17,7 @@ internal static class ServiceNameClient
             ApiQuery.With($"/{Collection}", ("filters", filters)),
             () => ServiceNameJson.Wire.IReadOnlyListServiceNameDto, ct);
 
-    /// <summary>Lists none before version 0.3, or if the caller's role does not include service names.</summary>
+    /// <summary>Lists none if the caller's role does not include service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> ListVisibleServiceNamesAsync(
         this ApiClient api, string? filters, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => api.ListServiceNamesAsync(filters, ct), e => e.Status is 403 or 404) ?? [];

@@ -47,8 +47,7 @@ internal static class ImagePinning
         if (!ImageName.TryParse(spec.Container().Image, out var name) || name.Digest.Length > 0)
             return false;
         var tag = PushedReference.TagOf(name);
-        // Versions before 0.3 have no pushed images.
-        var pushed = await OptionalCall.TryAsync(() => cli.Api.ListPushedImagesAsync(ct), e => e.Status is 404 or 501);
+        var pushed = await OptionalCall.TryAsync(() => cli.Api.ListPushedImagesAsync(ct), e => e.Status == 501);
         return pushed is not null && pushed.Any(image => image.Name == tag && image.TaggedAt != null);
     }
 

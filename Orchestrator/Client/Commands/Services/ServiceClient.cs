@@ -95,7 +95,7 @@ internal static class ServiceClient
         this ApiClient api, string id, CancellationToken ct) =>
         api.GetAsync(ApiQuery.Path(Extensions, id, "/revisions"), () => WireJson.Default.IReadOnlyListRevisionDto, ct);
 
-    /// <returns>null if the revision is not stored, or before version 0.3</returns>
+    /// <returns>null if the revision is not stored</returns>
     public static async Task<ServiceSpecDto?> GetRevisionSpecAsync(
         this ApiClient api, string id, ulong revision, CancellationToken ct) => (await api.GetAsync(
             ApiQuery.With(ApiQuery.Path(Extensions, id, "/revisions"), ("spec", Numbers.Text(revision))),

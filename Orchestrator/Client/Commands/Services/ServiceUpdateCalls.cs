@@ -7,27 +7,25 @@ internal static class ServiceUpdateCalls
     /// <param name="auth">credentials for the image's registry; null keeps the stored ones</param>
     public static Task UpdateAsync(
         Invocation cli, ServiceDto service, bool rollback, string? auth, CancellationToken ct) => SendAsync(
-        cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), reply => reply.Warnings, ct);
+        cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), reply => reply.Warnings);
 
     public static async Task<string> CreateAsync(
         Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct) =>
-        (await SendAsync(cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), reply => reply.Warnings, ct)).Id;
+        (await SendAsync(cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), reply => reply.Warnings)).Id;
 
     public static Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
         SendAsync(
             cli, service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct),
-            plan => plan.Warnings, ct);
+            plan => plan.Warnings);
 
     /// <summary>A dry run of the placement of a new service's tasks.</summary>
     public static Task<PlacementPlanDto> PlanAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct) =>
-        SendAsync(cli, spec, () => cli.Api.PlanPlacementAsync(spec, ct), plan => plan.Warnings, ct);
+        SendAsync(cli, spec, () => cli.Api.PlanPlacementAsync(spec, ct), plan => plan.Warnings);
 
-    /// <summary>Sends a spec if the daemon supports its features. Without ingress, suggests host mode.</summary>
+    /// <summary>Sends a spec and prints its warnings. Without ingress, suggests host mode.</summary>
     private static async Task<T> SendAsync<T>(
-        Invocation cli, ServiceSpecDto spec, Func<Task<T>> send, Func<T, IReadOnlyList<string>?> warningsOf,
-        CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, Func<Task<T>> send, Func<T, IReadOnlyList<string>?> warningsOf)
     {
-        await cli.Api.RequirePodsAsync(spec, ct);
         try
         {
             var response = await send();

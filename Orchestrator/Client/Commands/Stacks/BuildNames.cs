@@ -1,7 +1,6 @@
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Images;
@@ -22,11 +21,7 @@ internal static class BuildNames
         var earlierBuilds = await EarlierBuildsAsync(cli, ct);
         if (builtNow.Count == 0 && earlierBuilds.Count == 0)
             return names;
-        var caller = await OptionalCall.TryAsync(
-            () => cli.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
-        if (caller is null) // versions before 0.3 have no namespaces
-            return names;
-
+        var caller = await cli.Api.GetIdentityAsync(null, null, null, ct);
         var deployed = await cli.Api.ListStackServicesAsync(plan.Name, ct);
         var rules = new PrivateNameRules(plan, caller, deployed.SelectMany(service => ImagesOf(service.Spec)));
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
@@ -79,12 +74,11 @@ internal static class BuildNames
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
         spec.TaskTemplate.Containers().Select(container => container.Image).OfType<string>();
 
-    /// <summary>The latest version of each pushed tag; none if the caller or the manager cannot list them.</summary>
+    /// <summary>The latest version of each pushed tag; none if the caller may not list them.</summary>
     public static async Task<List<PushedImageDto>> ListTaggedAsync(Invocation cli, CancellationToken ct)
     {
-        // Versions before 0.3 have no pushed images.
         var images = await OptionalCall.TryAsync(
-            () => cli.Api.ListPushedImagesAsync(ct), e => PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501);
+            () => cli.Api.ListPushedImagesAsync(ct), e => e.Status is 403 or 404 or 501);
         return [.. (images ?? []).Where(image => image.TaggedAt is not null)];
     }
 

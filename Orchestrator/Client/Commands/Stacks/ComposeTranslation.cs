@@ -17,16 +17,6 @@ internal sealed class ComposeTranslation(
 
     private readonly Dictionary<string, Task<ImageLookup>> _lookups = new(StringComparer.Ordinal);
 
-    /// <exception cref="CliException">an older manager would ignore settings of the translation</exception>
-    public static async Task RequireSupportAsync(Invocation cli, StackPlan plan, CancellationToken ct)
-    {
-        if (plan.Semantics == Semantics.Compose
-            && (await cli.Api.GetFeaturesAsync(ct)).ClusterFormat is not >= Formats.Version06)
-            throw new CliException(
-                ExitCode.Failed, $"the cluster does not support {SemanticsKey.Compose}", null,
-                "Upgrade swarmnet on all managers.");
-    }
-
     /// <summary>Changes the containers of the desired specs.</summary>
     public async Task ApplyAsync(CancellationToken ct)
     {

@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Stacks;
@@ -84,7 +83,7 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
             return left;
         var ns = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Namespace;
         var services = await cli.Api.ListStackServicesAsync(input.Name, ct);
-        foreach (var tag in tags.Except(services.Select(service => WithTag(ImageOf(service).Name))))
+        foreach (var tag in tags.Except(services.Select(service => WithTag(ImageNameOf(service)))))
         {
             string[] names = ns == TargetNamespaces.Default
                 ? [tag, PrivateImages.NameOf(ns, tag)]
@@ -98,10 +97,7 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
     /// <summary>An image with a generated name is reusable, and so is one whose tag the stack has built.</summary>
     private async Task<List<DeployedImageDto>> ListReusableAsync(CancellationToken ct)
     {
-        var deployed = await OptionalCall.TryAsync(
-            () => cli.Api.ListDeployedImagesAsync(input.Name, ct), PathClient.IsUnsupported);
-        // Before version 0.5, only the present images are known.
-        deployed ??= [.. (await cli.Api.ListStackServicesAsync(input.Name, ct)).Select(ImageOf)];
+        var deployed = await cli.Api.ListDeployedImagesAsync(input.Name, ct);
         return [.. deployed.Where(image => IsGenerated(image.Name) || image.Built || image.TagBuilt)];
     }
 
@@ -182,11 +178,7 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
     private static string WithTag(string image) =>
         ImageName.TryParse(image, out _) ? BuildNames.NameAndTag(ImagePinning.StripDigest(image)) : image;
 
-    private static DeployedImageDto ImageOf(ServiceDto service) => new()
-    {
-        Service = service.Spec.Name!,
-        Name = service.Spec.Labels!.GetValueOrDefault(StackLabels.Image, ""), // as written in the Compose file
-        Image = service.Spec.TaskTemplate!.ContainerSpec!.Image!, // as deployed
-        Platforms = service.Spec.TaskTemplate.Placement?.Platforms,
-    };
+    /// <summary>As written in the Compose file.</summary>
+    private static string ImageNameOf(ServiceDto service) =>
+        service.Spec.Labels!.GetValueOrDefault(StackLabels.Image, "");
 }

@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Client.Commands.Scheduling;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -17,7 +16,7 @@ internal static class DeploymentBatch
     /// <param name="requests">the first one is scoped to an existing namespace</param>
     /// <param name="deployment">without its requests, which this method adds</param>
     /// <param name="source">for the error, such as "the manifests"</param>
-    /// <returns>null if the manager cannot take the requests as a batch, so they must be sent one by one</returns>
+    /// <returns>null if the requests are too large for a batch, so they must be sent one by one</returns>
     /// <exception cref="CliException">lists all rejected requests</exception>
     public static async Task<DeploymentPlanDto?> PostAsync(
         IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source, bool isSubmission,
@@ -28,8 +27,6 @@ internal static class DeploymentBatch
         // A request that names no namespace runs in that of the batch, which must then name none either. Otherwise the
         // batch needs a namespace in which the caller may send a request.
         var cli = (requests.FirstOrDefault(request => request.Cli.Address.Namespace is null) ?? requests[0]).Cli;
-        if (await LegacyDeployment.NeedsSingleRequestsAsync(cli, isSubmission, ct))
-            return null;
         deployment = deployment with { Requests = ToDtos(requests, isSubmission) };
         if (await RequestAsync(cli, deployment, isSubmission, ct) is not { } plan)
             return null;
@@ -83,15 +80,12 @@ internal static class DeploymentBatch
         using var api = ClientFor(cli, deployment.Requests!.Count);
         try
         {
-            var plan = await api.PostDeploymentAsync(deployment, isSubmission, ct);
+            var maxBytes = cli.Context.MaxDeploymentBytes;
+            var plan = await api.PostDeploymentAsync(deployment, isSubmission, maxBytes, ct);
             if (plan is null && !isSubmission)
-                cli.Error.WriteLine($"Warning: the changes exceed {DeploymentDto.MaxBytes >> 20} MiB, so services are "
+                cli.Error.WriteLine($"Warning: the changes exceed {maxBytes >> 20} MiB, so services are "
                     + "validated one by one, and a refusal may leave a partial deployment.");
             return plan;
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, cli.Address)) // a manager before version 0.4
-        {
-            return null;
         }
         catch (CliException e) when (isSubmission && e.Code == ErrorCodes.TooLarge)
         {

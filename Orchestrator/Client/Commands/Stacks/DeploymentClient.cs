@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -14,22 +13,19 @@ internal static class DeploymentClient
     public static byte[] ToJson(ContainerSpecDto container) =>
         JsonSerializer.SerializeToUtf8Bytes(container, WireJson.Default.ContainerSpecDto);
 
-    /// <summary>The first Raft log format version that stores deployments.</summary>
-    private const int DeploymentFormat = Formats.Version05;
-
     /// <summary>The Raft index for a deployment's conflict check. Call this before reading the stack.</summary>
-    /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is older than version 0.5</returns>
-    public static async Task<ulong?> GetDeploymentBaseIndexAsync(this ApiClient api, CancellationToken ct) =>
-        await api.GetFeaturesAsync(ct) is { ClusterFormat: >= DeploymentFormat } features ? features.Index : null;
+    /// <returns>the <see cref="DeploymentDto.Basis"/></returns>
+    public static async Task<ulong> GetDeploymentBaseIndexAsync(this ApiClient api, CancellationToken ct) =>
+        (await api.GetFeaturesAsync(ct)).Index;
 
     /// <param name="isSubmission">true stores it for the leader to execute; false only validates it</param>
-    /// <returns>null if the deployment exceeds <see cref="DeploymentDto.MaxBytes"/></returns>
+    /// <returns>null if the deployment exceeds <paramref name="maxBytes"/></returns>
     public static async Task<DeploymentPlanDto?> PostDeploymentAsync(
-        this ApiClient api, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
+        this ApiClient api, DeploymentDto deployment, bool isSubmission, int maxBytes, CancellationToken ct)
     {
         var body = ApiBody.Of(deployment, DeploymentJson.Wire.DeploymentDto);
         var path = isSubmission ? "/swarmnet/v1/deployments" : "/swarmnet/v1/deployments/plan";
-        return body.Json.Length > DeploymentDto.MaxBytes
+        return body.Json.Length > maxBytes
             ? null
             : await api.PostAsync(path, body, DeploymentJson.Wire.DeploymentPlanDto, ct);
     }

@@ -19,7 +19,7 @@ internal sealed record ServiceChange(ServiceSpecDto Desired, ServiceDto? Current
     /// <summary>The planned placement of a new service's tasks; null if the managers returned none.</summary>
     public PlacementPlanDto? Placement { get; init; }
 
-    /// <summary>A dry-run error from a manager before version 0.4. Other changes in the stack may resolve it.</summary>
+    /// <summary>The error of this service's own preview. Other changes in the stack may resolve it.</summary>
     public string? PreviewError { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];

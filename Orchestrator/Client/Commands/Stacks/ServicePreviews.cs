@@ -1,13 +1,12 @@
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Previews each service separately, so only the real request checks rules that span several objects. This
-/// replaces the dry run of a deployment that exceeds <see cref="DeploymentDto.MaxBytes"/>, that the caller may only
-/// plan, or that an older manager cannot take as a batch.</summary>
+/// replaces the dry run of a deployment that exceeds <see cref="DeploymentDto.MaxBytes"/>, or that the caller may
+/// only plan.</summary>
 internal static class ServicePreviews
 {
     /// <summary>Adds the managers' preview to the planned change of each service in one namespace. If the namespace is
@@ -15,7 +14,6 @@ internal static class ServicePreviews
     public static Task<StackChanges> CreateAsync(NamespaceDeploy ns, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Changes, async change =>
         {
-            change = await LegacyDeployment.AdaptAsync(ns.ExistingCli, change, ct);
             if (!ns.IsNew)
                 change = await CompareAsync(ns.Cli, change, ns.Changes, ct);
             var warnings = change.Diff?.Warnings ?? change.Placement?.Warnings ?? [];
@@ -25,15 +23,8 @@ internal static class ServicePreviews
         });
 
     private static async Task<IReadOnlyList<string>> AdmissionWarningsAsync(
-        NamespaceDeploy ns, ServiceChange change, CancellationToken ct)
-    {
-        var cli = ns.ExistingCli;
-        // Versions before 0.3 have no admission plugins.
-        var review = await OptionalCall.TryAsync(
-            () => cli.Api.ReviewServiceAsync(change.Desired, ns.IsNew ? ns.Name : null, ct),
-            e => LegacyErrors.IsUnknownRoute(e, cli.Address));
-        return review is null ? [] : review.Warnings;
-    }
+        NamespaceDeploy ns, ServiceChange change, CancellationToken ct) =>
+        (await ns.ExistingCli.Api.ReviewServiceAsync(change.Desired, ns.IsNew ? ns.Name : null, ct)).Warnings;
 
     private static async Task<ServiceChange> CompareAsync(
         Invocation cli, ServiceChange change, StackChanges changes, CancellationToken ct)

@@ -32,7 +32,6 @@ internal sealed class ServiceSender(Invocation cli, ServiceChange change)
     /// <summary>Retries version conflicts unless the spec has changed: managers also update the version.</summary>
     private async Task UpdateAsync(ServiceDto stored, ServiceSpecDto spec, CancellationToken ct)
     {
-        await cli.Api.RequirePodsAsync(spec, ct);
         var current = stored;
         for (var attempt = 1; ; attempt++)
             try

@@ -71,7 +71,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
             cli.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");
             return;
         }
-        await ImageCommands.RequireSupportAsync(cli, ct);
+        await ImageCommands.RequireAccessAsync(cli, ct);
         var tags = services.Select(service => service.Build!.Image).Distinct()
             .ToDictionary(image => image, image => privateNames.GetValueOrDefault(image, image));
         var inUse = await ImagesInUseAsync(ct);

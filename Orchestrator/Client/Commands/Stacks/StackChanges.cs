@@ -56,7 +56,7 @@ internal sealed record StackChanges
     /// <summary>The project paths that one-shots mount from their node.</summary>
     public IReadOnlyList<ProjectFilesDto> ProjectFiles { get; init; } = [];
 
-    /// <summary>The managers' decisions; empty before validation, and if a manager is older than version 0.6.</summary>
+    /// <summary>The managers' decisions; empty before validation.</summary>
     public IReadOnlyList<OneShotVerdictDto> OneShots { get; init; } = [];
 
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(change => !change.IsChange)

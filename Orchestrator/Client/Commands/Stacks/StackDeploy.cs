@@ -106,9 +106,8 @@ internal static class StackDeploy
         {
             var plan = await ComposeFiles.PlanAsync(cli, files, StackNames.Check(cli.Arguments[0]), builds, hint, ct);
             var commit = ProjectCommit.ReadAsync(cli.Context, isDryRun ? null : plan.Folder, ct);
-            await ComposeTranslation.RequireSupportAsync(cli, plan, ct);
             await images.PrepareAsync(plan, ct);
-            var baseIndex = isDryRun ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
+            ulong? baseIndex = isDryRun ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
             var planned = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), isDryRun, images.VolumesOf, ct);
             var attempt = new StackDeployment([planned], cli.Out)
             {

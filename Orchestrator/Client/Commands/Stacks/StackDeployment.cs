@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// 1. Batch: the client submits all requests at once, and the leader executes them. This needs the dry run.
 /// 2. Stepwise: the managers cannot store a batch, so the client sends the requests one by one in the validated order.
 /// 3. Unordered: without a dry run, each service is previewed alone, and a request that conflicts is retried later.
-/// Only a manager's version or the size of the batch selects a later path.</remarks>
+/// Only the size of the batch selects a later path.</remarks>
 internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceDeploy> _namespaces;
@@ -30,7 +30,7 @@ internal sealed class StackDeployment
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: namespaces.Count > 1);
     }
 
-    /// <summary>The Raft index before the stack was read, to detect conflicts; null disables the batch.</summary>
+    /// <summary>The Raft index before the stack was read, to detect conflicts; null for a preview.</summary>
     public required ulong? BaseIndex { get; init; }
 
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
@@ -75,7 +75,7 @@ internal sealed class StackDeployment
     public async Task SendAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
         var isValidated = _validatedOrder is not null;
-        if (isValidated && BaseIndex is not null && await TrySubmitBatchAsync(retrier, waits, ct))
+        if (isValidated && await TrySubmitBatchAsync(retrier, waits, ct))
             return;
         var requests = _validatedOrder ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
         foreach (var ns in _namespaces)

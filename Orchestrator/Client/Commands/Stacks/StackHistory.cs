@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -16,19 +15,14 @@ internal static class StackHistory
         Flags = [Flag.Format("table or json")],
     };
 
-    /// <summary>Sends a request about the command's stack history, which versions before 0.4 lack.</summary>
-    public static async Task<T> ReadAsync<T>(Invocation cli, Func<string, Task<T>> read)
-        where T : class
+    /// <summary>Sends a request about the history of the command's stack.</summary>
+    public static Task<T> ReadAsync<T>(Invocation cli, Func<string, Task<T>> read)
     {
         var stack = StackNames.Check(cli.Arguments[0]);
         if (stack == StackNames.Applied)
             throw CliException.Usage(
                 "applied objects have no stack history", null, "Use: swarmnet service history SERVICE");
-        return await OptionalCall.TryAsync(
-                () => read(stack), e => PathClient.IsUnsupported(e) && e.Code != ErrorCodes.UpgradeRequired)
-            ?? throw new CliException(
-                ExitCode.Failed, "stack history and rollback are not available: the manager runs an older version",
-                $"at {cli.Address}", "Upgrade all managers, or use: swarmnet service history SERVICE");
+        return read(stack);
     }
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct) => await ListOutput.TableOrJsonAsync(

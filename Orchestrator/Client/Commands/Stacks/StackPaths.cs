@@ -1,8 +1,6 @@
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
@@ -26,12 +24,6 @@ internal static class StackPaths
         // A pin is confirmed once a task has run on its node, or a user has chosen the node.
         var deployedBinds = deployed.Pins.Paths.Where(path => path.Confirmed && serviceNames.Contains(path.Service))
             .Concat(deployed.BindMounts(plan)).ToList();
-        if (!deployed.Pins.AcceptsUploads) // a manager is older than version 0.4
-        {
-            if (!plan.PathVolumes.IsEmpty)
-                await cli.Api.RequireFormatAsync(Formats.DataSafety, PlannedPathVolume.Key, ct);
-            return CheckoutSources.KeepOldSources(cli, plan, deployedBinds);
-        }
         var resolver = new PathResolver(plan, deployed);
         var resolved = resolver.Resolve();
         resolver.Notes.ForEach(cli.Error.WriteLine);
@@ -69,13 +61,12 @@ internal static class StackPaths
     {
         var notices = await NoticesAsync(cli, WithUploads(changes).Select(change => change.Name), ct);
         var required = UploadServicesOf(changes).ToHashSet();
-        await ReportAsync(cli, notices, notice => required.Contains(notice.Service), revision, isRollback: false, ct);
+        Report(cli, notices, notice => required.Contains(notice.Service), revision, isRollback: false);
     }
 
     /// <exception cref="CliException">tasks lack the files, and the leader has not checked that</exception>
     public static async Task ReportRestoredUploadsAsync(Invocation cli, StackRollbackDto plan, CancellationToken ct) =>
-        await ReportAsync(
-            cli, await NoticesAsync(cli, plan.UploadServices(), ct), _ => true, plan.Deployment, isRollback: true, ct);
+        Report(cli, await NoticesAsync(cli, plan.UploadServices(), ct), _ => true, plan.Deployment, isRollback: true);
 
     /// <summary>Unchanged specs do not show that the tasks still run the files from before a failed deployment.
     /// </summary>
@@ -96,16 +87,14 @@ internal static class StackPaths
         changes.Services.Where(change => change.Desired.TaskTemplate.Containers().Any(
             container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload)));
 
-    private static async Task ReportAsync(
-        Invocation cli, List<TaskNotice> notices, Func<TaskNotice, bool> isRequired, ulong? revision, bool isRollback,
-        CancellationToken ct)
+    private static void Report(
+        Invocation cli, List<TaskNotice> notices, Func<TaskNotice, bool> isRequired, ulong? revision, bool isRollback)
     {
         var missing = notices.FindAll(notice => notice.IsUnapplied && isRequired(notice));
         cli.Warn([.. notices.Except(missing).Select(notice => notice.Line)]);
         var lines = missing.ConvertAll(notice => notice.Line);
-        // The leader checks the uploads only from version 0.6, and only if the changes were not sent one by one.
-        if (lines.Count > 0
-            && (revision is null || (await cli.Api.GetFeaturesAsync(ct)).ClusterFormat < Formats.Version06))
+        // The leader checks the uploads only if the changes were not sent one by one.
+        if (lines.Count > 0 && revision is null)
             throw new CliException(
                 ExitCode.NotConverged, UploadNames.Missing(isRollback), string.Join('\n', lines),
                 UploadNames.PopulateHint);
@@ -119,9 +108,7 @@ internal static class StackPaths
             from task in await cli.Api.ListTasksAsync([new("service", service), new("desired-state", "running")], ct)
             let status = task.Status
             where status.Notice is not null
-            select new TaskNotice(
-                service, $"{service}: {status.Notice}",
-                status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))));
+            select new TaskNotice(service, $"{service}: {status.Notice}", status.UploadsNotApplied == true)));
         return [.. lists.SelectMany(list => list).Distinct()];
     }
 

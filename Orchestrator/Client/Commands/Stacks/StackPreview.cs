@@ -1,9 +1,7 @@
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Stacks.Paths;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Names;
+using Orchestrator.Client.StoredData;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -16,13 +14,11 @@ internal static class StackPreview
         Invocation cli, StackPlan plan, bool prunes, bool isDryRun, Func<string, IReadOnlyList<string>?> builtVolumes,
         CancellationToken ct)
     {
-        plan = await LegacyHostAccess.OmitAsync(cli, plan, ct); // drops host access keys that 0.1 and 0.2 ignored
-        await LegacySettings.OmitAsync(cli, plan, ct); // drops the settings that 0.5 ignored
+        plan = await IgnoredHostAccessKeys.OmitAsync(cli, plan, ct);
         plan = await StackPaths.ResolveMountsAsync(cli, plan, ct); // decides how each project path is mounted
         var state = await StackState.ReadAsync(cli, plan, prunes, ct);
         if (isDryRun)
             state = ComposeNetworks.OmitInPreview(cli, plan, state);
-        plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // before version 0.4, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);
         foreach (var change in changes.Services)
             foreach (var name in UnsetVariables(change))
@@ -62,16 +58,9 @@ internal static class StackPreview
         if (conflicts[true].Any())
             throw ComposeFiles.ErrorOf(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
         await BackupConflicts.CheckAsync(cli, plan, state, changes, ct);
-        // Managers before version 0.4 (state format DataSafety) ignore the label that holds imagePullSecrets.
-        if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
-            && await cli.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
-            cli.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
-                + "then, deploy through an upgraded manager, or with --with-registry-auth.");
-        changes = await LegacyClaims.OmitAsync(cli, plan, changes, ct);
         changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
         StackImages.WarnOfHiddenTags(cli, plan, changes);
         StackImages.AdviseBuilds(cli, plan, changes);
-        await LegacyOneShotRuns.ForceAsync(cli, changes, ct);
         return changes;
     }
 

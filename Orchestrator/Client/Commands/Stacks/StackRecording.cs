@@ -1,8 +1,6 @@
-using Orchestrator.Client.Commands.Volumes;
-
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Maintains a stack's history. Deployments and removals also work where it is unavailable.</summary>
+/// <summary>Maintains a stack's history. Deployments and removals also work if that is refused.</summary>
 internal static class StackRecording
 {
     /// <summary>Call it after validation, before the first change in the namespace.</summary>
@@ -28,10 +26,6 @@ internal static class StackRecording
         try
         {
             await send();
-        }
-        catch (CliException e) when (PathClient.IsUnsupported(e))
-        {
-            // Versions before 0.4 keep no history, which "stack history" reports.
         }
         catch (CliException e) when (e.Status is >= 400 and < 500)
         {

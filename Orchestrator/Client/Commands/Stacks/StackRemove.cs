@@ -77,7 +77,7 @@ internal static class StackRemove
         var secrets = await cli.Api.ListFilesAsync(SecretOrConfigClient.Secret, filter, ct);
         var configs = await cli.Api.ListFilesAsync(SecretOrConfigClient.Config, filter, ct);
         var networks = await cli.Api.ListNetworksAsync(filter, ct);
-        var names = await StackState.TryListNamesAsync(cli, filter, ct);
+        var names = await cli.Api.ListVisibleServiceNamesAsync(filter, ct);
         var policies = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
         cli.Warn([.. policies.Select(BackupConflicts.RemovalWarning)]);
         return

@@ -5,14 +5,13 @@ using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Stacks.Paths;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Turns the changes of one namespace into API requests. Normally, each request's <c>Body</c> goes to a
-/// manager in one batch. If the managers cannot take a batch, each request's <c>SendAsync</c> is called.</summary>
+/// manager in one batch. If the batch is too large, each request's <c>SendAsync</c> is called.</summary>
 /// <remarks>The API calls Kubernetes Services "service names", and the changes list them under <c>Names</c>. The pin
 /// request ties each service with bind mounts to the node that has its data.</remarks>
 internal sealed class StackRequests
@@ -36,7 +35,7 @@ internal sealed class StackRequests
         Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
 
         Add(Changes.Networks.Select(CreateNetwork));
-        // Create Kubernetes Services before any task changes, because version 0.3 cannot validate them in a dry run.
+        // Create Kubernetes Services before any task changes, because without a dry run they may be refused.
         AddKubeServices(isNew: true);
         Add(_secrets.Writes());
         Add(_configs.Writes());
@@ -172,8 +171,8 @@ internal sealed class StackRequests
         return new(Cli, "bind paths", _ns.Plan.Name, _pinning.SendAndPrepareAsync)
         {
             Subject = "bind mounts", Body = body,
-            // Pinning is optional before version 0.4, without the permission, and if no service changes.
-            Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
+            // Pinning is optional without the permission, and if no service changes.
+            Tolerates = error => error.Status == 403
                 || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
         };
     }

@@ -27,9 +27,7 @@ internal static class StackRollback
         var plan = await StackHistory.ReadAsync(cli, name => cli.Api.PlanStackRollbackAsync(name, requested, ct));
         cli.Warn(plan.Warnings);
         var retrier = new DeployRetrier(cli, timeout);
-        // Only clusters whose managers all run version 0.5 or later report a Raft index for deployments.
-        var supportsAtomic = await cli.Api.GetDeploymentBaseIndexAsync(ct) is not null;
-        if (supportsAtomic && await retrier.SendAsync(() => TrySubmitAsync(cli, stack, plan, ct), ct) is { } stored)
+        if (await retrier.SendAsync(() => TrySubmitAsync(cli, stack, plan, ct), ct) is { } stored)
             return await FollowAsync(cli, stack, stored, retrier.TimeLeft, ct);
         return await RunStepwiseAsync(cli, stack, plan, retrier.TimeLeft, ct);
     }
@@ -67,7 +65,7 @@ internal static class StackRollback
         return exitCode;
     }
 
-    /// <summary>Sends each change separately, if a manager is older than 0.5 or one log entry is too small.</summary>
+    /// <summary>Sends each change separately, if one log entry is too small.</summary>
     private static async Task<int> RunStepwiseAsync(
         Invocation cli, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {

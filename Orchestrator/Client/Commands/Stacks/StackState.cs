@@ -4,7 +4,6 @@ using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Core.Names;
@@ -26,7 +25,7 @@ internal sealed record StackState
     /// <summary>The service names. Each is a DNS name with ports, like a Kubernetes Service.</summary>
     public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
-    /// <summary>Null if the caller or the manager cannot list them.</summary>
+    /// <summary>Null if the caller may not list them.</summary>
     public IReadOnlyList<BackupPolicyDto>? Backups { get; init; } = [];
 
     /// <summary>The gateway's ports. Fetched only for Kubernetes manifests.</summary>
@@ -48,9 +47,9 @@ internal sealed record StackState
             Configs = await ListIfPlannedAsync(cli, SecretOrConfigClient.Config, plan.Configs, ct),
         };
         if (usesPodsOrNames)
-            state = state with { Names = await ListNamesAsync(cli, ct) };
-        else if (prunes) // pruning must also work with a daemon before version 0.3
-            state = state with { Names = await TryListNamesAsync(cli, null, ct) };
+            state = state with { Names = await cli.Api.ListServiceNamesAsync(null, ct) };
+        else if (prunes) // a role without access to service names can still prune
+            state = state with { Names = await cli.Api.ListVisibleServiceNamesAsync(null, ct) };
         state = await state.CompareSecretsAsync(cli, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0
             || state.Services.Any(service => service.Spec.Mounts().Any());
@@ -60,7 +59,7 @@ internal sealed record StackState
     /// <summary>The whole namespace, without <see cref="ChangedSecrets"/>.</summary>
     public static async Task<StackState> ReadAllAsync(Invocation cli, CancellationToken ct) => new()
     {
-        Names = await ListNamesAsync(cli, ct),
+        Names = await cli.Api.ListServiceNamesAsync(null, ct),
         // Read configs before services: a concurrent "apply" writes its configs last, so their services already exist.
         Configs = await cli.Api.ListFilesAsync(SecretOrConfigClient.Config, null, ct),
         Services = await cli.Api.ListServicesAsync(null, withStatus: false, ct),
@@ -71,11 +70,8 @@ internal sealed record StackState
     };
 
     /// <param name="cli">scoped to another namespace, because the new one does not exist yet</param>
-    public static async Task<StackState> OfNewNamespaceAsync(Invocation cli, CancellationToken ct)
-    {
-        await ListNamesAsync(cli, ct); // checks the daemon's version
-        return new StackState { Gateway = await RouteClient.GatewayPortsAsync(cli, ct) };
-    }
+    public static async Task<StackState> OfNewNamespaceAsync(Invocation cli, CancellationToken ct) =>
+        new() { Gateway = await RouteClient.GatewayPortsAsync(cli, ct) };
 
     public async Task<StackState> CompareSecretsAsync(Invocation cli, StackPlan plan, CancellationToken ct)
     {
@@ -87,21 +83,6 @@ internal sealed record StackState
                 changed.Add(planned.Name);
         return this with { ChangedSecrets = changed.ToImmutable() };
     }
-
-    /// <summary>Lists the service names. Empty for a daemon before version 0.3, which lacks them.</summary>
-    public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
-        Invocation cli, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
-        () => cli.Api.ListVisibleServiceNamesAsync(filters, ct),
-        e => LegacyErrors.IsUnknownRoute(e, cli.Address)) ?? [];
-
-    public static CliException DaemonTooOld(Invocation cli) => new(
-        ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {cli.Address}",
-        "Upgrade swarmnet on all nodes.");
-
-    /// <summary>Throws for a daemon before 0.3, which lacks this route and would ignore a service's pod.</summary>
-    private static async Task<IReadOnlyList<ServiceNameDto>> ListNamesAsync(Invocation cli, CancellationToken ct) =>
-        await OptionalCall.TryAsync(() => cli.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
-        ?? throw DaemonTooOld(cli);
 
     private static async Task<IReadOnlyList<TaskFileDto>> ListIfPlannedAsync(
         Invocation cli, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>

@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Sends a deployment's requests one by one. This is the fallback if a manager is older than version 0.5, or
-/// if the requests exceed one Raft log entry. Running the command again completes an interrupted deployment.</summary>
+/// <summary>Sends a deployment's requests one by one. This is the fallback if the requests exceed one Raft log
+/// entry. Running the command again completes an interrupted deployment.</summary>
 /// <remarks>The stack's history records the deployment as a revision in each namespace. The client begins the revision
 /// before its first change there, and finishes it once it has created, updated and removed all services.</remarks>
 /// <param name="isOrderValidated">a manager has validated the requests in this order</param>

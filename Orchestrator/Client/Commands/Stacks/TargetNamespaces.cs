@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Stacks.Paths;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -14,10 +13,7 @@ internal sealed class TargetNamespaces(Invocation cli, string current, IReadOnly
     public string Current => current;
 
     public static async Task<TargetNamespaces> ReadAsync(Invocation cli, CancellationToken ct) =>
-        await OptionalCall.TryAsync<TargetNamespaces>(
-            async () => new(cli, await CurrentAsync(cli, ct), await cli.Api.ListNamespacesAsync(ct)),
-            LegacyErrors.IsUnknownRoute)
-        ?? throw StackState.DaemonTooOld(cli); // versions before 0.3 have no namespaces
+        new(cli, await CurrentAsync(cli, ct), await cli.Api.ListNamespacesAsync(ct));
 
     public static async Task<string> CurrentAsync(Invocation cli, CancellationToken ct) => cli.Address.Namespace
         ?? ((await cli.Api.GetIdentityAsync(null, null, null, ct)).Namespace is { Length: > 0 } name ? name : Default);

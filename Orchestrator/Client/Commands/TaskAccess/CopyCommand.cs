@@ -52,7 +52,7 @@ internal static class CopyCommand
         if (destination == StandardStream && cli.Context.OutIsTerminal)
             throw CliException.Usage("refusing to write a tar archive to a terminal", null, "Redirect the output.");
         var request = new DownloadRequestDto { Path = source, FollowLink = cli.IsOn("--follow-link") };
-        var target = await ContainerFlag.AddressAsync(cli, task, ct);
+        var target = ContainerFlag.AddressOf(cli, task);
         await using var client = await TaskAccessClient.DownloadAsync(cli.Api, target, request, ct);
         await DedicatedThread.RunAsync(() =>
         {
@@ -82,7 +82,7 @@ internal static class CopyCommand
             Path.Combine(cli.Context.Folder, source), cli.IsOn("--follow-link")) { KeepsOwners = request.KeepOwners };
         if (packer is not null)
             (request.SourceName, request.SourceIsDirectory) = (CopyPlan.NameOf(source), packer.IsDirectory);
-        var target = await ContainerFlag.AddressAsync(cli, task, ct);
+        var target = ContainerFlag.AddressOf(cli, task);
         await using var client = await TaskAccessClient.UploadAsync(cli.Api, target, request, ct);
         var result = DedicatedThread.RunAsync(() => client.ReadToExit(frame => Warn(cli, frame.Text), ct));
         // A blocked read of standard input cannot be cancelled. Its thread ends with the process.

@@ -66,7 +66,7 @@ internal static class ExecCommand
     {
         if (!cli.IsOn(New))
             return await TaskAccessClient.ExecAsync(
-                cli.Api, await ContainerFlag.AddressAsync(cli, cli.Arguments[0], ct), request, ct);
+                cli.Api, ContainerFlag.AddressOf(cli, cli.Arguments[0]), request, ct);
         if (cli.Text(ContainerFlag.Name) is { Length: > 0 })
             throw CliException.Usage($"{New} starts only the main container, so it excludes {ContainerFlag.Name}");
         cli.Error.WriteLine($"Starting a new task of {cli.Arguments[0]}, without its entrypoint");

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Tasks;
 
@@ -10,13 +9,8 @@ internal static class ContainerFlag
     public static Option Create() =>
         Flag.Text(Name, "Init container or sidecar to use (default: the main container)", "name", "-c");
 
-    public static async Task<TaskAddress> AddressAsync(Invocation cli, string task, CancellationToken ct)
-    {
-        if (cli.Text(Name) is not { Length: > 0 } container)
-            return new TaskAddress(task);
-        await cli.Api.RequirePodsAsync(Name, ct);
-        return new TaskAddress(task, container);
-    }
+    public static TaskAddress AddressOf(Invocation cli, string task) =>
+        new(task, cli.Text(Name) is { Length: > 0 } container ? container : null);
 }
 
 /// <param name="Task">a service, slot or task</param>

@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Commands.Traffic;
 using Orchestrator.Client.Convergence;
@@ -52,8 +51,6 @@ internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage us
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var subject = SubjectOf(cli);
-        if (subject == Containers)
-            await cli.Api.RequirePodsAsync($"top {Containers}", ct);
         var coversAll = subject == Nodes || cli.Address.Namespace is null || cli.IsOn(NamespacedLists.FlagName);
         var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(cli, ct) : NamespaceView.Only(cli));
         await new TopCommand(cli, subject, usage).ShowAsync(ct);
@@ -112,13 +109,8 @@ internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage us
         return subject;
     }
 
-    private async Task<TrafficDto> TrafficOfAsync(CancellationToken ct) => subject switch
-    {
-        Traffic => await usage.ReadTrafficAsync(ct),
-        Services => // versions before 0.3 have no such route
-            await OptionalCall.TryAsync(() => usage.ReadTrafficAsync(ct), e => e.Status == 404) ?? new TrafficDto(),
-        _ => new TrafficDto(),
-    };
+    private async Task<TrafficDto> TrafficOfAsync(CancellationToken ct) =>
+        subject is Traffic or Services ? await usage.ReadTrafficAsync(ct) : new TrafficDto();
 
     /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
     private ListView<UsageRow> UsageView(TrafficDto traffic)

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Usage;
@@ -30,18 +29,7 @@ internal static class UsageHistoryClient
     public static JsonNode? ToJson(IReadOnlyList<RecommendationDto> value) =>
         JsonSerializer.SerializeToNode(value, UsageHistoryJson.Wire.IReadOnlyListRecommendationDto);
 
-    private static async Task<T> GetAsync<T>(
-        ApiClient api, string path, ulong? period, Func<JsonTypeInfo<T>> type, CancellationToken ct)
-    {
-        try
-        {
-            return await api.GetAsync(
-                ApiQuery.With(path, ("period", period is { } seconds ? Numbers.Text(seconds) : null)), type, ct);
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e)) // before version 0.3
-        {
-            throw new CliException(
-                ExitCode.Failed, "the daemon is too old to keep a usage history", e.Where, "Upgrade the daemon.");
-        }
-    }
+    private static Task<T> GetAsync<T>(
+        ApiClient api, string path, ulong? period, Func<JsonTypeInfo<T>> type, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.With(path, ("period", period is { } seconds ? Numbers.Text(seconds) : null)), type, ct);
 }

@@ -11,8 +11,8 @@ internal static class VolumeCalls
     public static Task<ClusterVolumeDto?> FindAsync(ApiClient api, string name, CancellationToken ct) =>
         OptionalCall.TryAsync(() => api.GetVolumeAsync(name, ct), e => e.ExitCode == ExitCode.NotFound);
 
-    /// <summary>Warns of nodes before 0.4, which cannot keep <c>docker run</c> from mounting these copies.</summary>
+    /// <summary>Warns of outdated nodes, which may not keep <c>docker run</c> from mounting these copies.</summary>
     /// <param name="copies">copies that have been replaced, or are about to be</param>
-    public static string OlderNodeWarnings(IEnumerable<VolumeCopyDto> copies) => string.Concat(
+    public static string OutdatedNodeWarnings(IEnumerable<VolumeCopyDto> copies) => string.Concat(
         copies.Select(copy => copy.OlderNodeWarning).OfType<string>().Distinct().Select(text => $"Warning: {text}.\n"));
 }

@@ -62,7 +62,7 @@ internal static class VolumeChanges
         foreach (var copy in copies)
             cli.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (IsStaleOrIncomplete(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
-        cli.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStaleOrIncomplete)));
+        cli.Error.Write(VolumeCalls.OutdatedNodeWarnings(copies.Where(IsStaleOrIncomplete)));
     }
 
     private static async Task ResetPathAsync(Invocation cli, string path, CancellationToken ct)
@@ -122,7 +122,6 @@ internal static class VolumeChanges
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && cli.IsOn("--force"))
             return;
-        // Check this here, because managers before 0.3 have no incomplete copies and would ignore --copy.
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");

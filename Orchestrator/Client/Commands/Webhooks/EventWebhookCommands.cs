@@ -1,4 +1,3 @@
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
@@ -37,10 +36,7 @@ internal static class EventWebhookCommands
         var name = cli.Arguments[0];
         var webhook = await NameSearch.WithHintAsync(
             cli, EventWebhookClient.Kind, name, cli.Api.InspectEventWebhookAsync, ct);
-        var result = await OptionalCall.TryAsync(
-                () => cli.Api.TestEventWebhookAsync(webhook.Read().Id, ct), LegacyErrors.IsUnknownRoute)
-            ?? throw new CliException(
-                ExitCode.Failed, "webhook test requires version 0.6", null, "Upgrade the managers.");
+        var result = await cli.Api.TestEventWebhookAsync(webhook.Read().Id, ct);
         if (result.Status is { } status)
             cli.Out.WriteLine($"HTTP {Numbers.Text(status)}");
         if (result.Body is { } body)

@@ -1,6 +1,3 @@
-using Orchestrator.Client.Commands.Services;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Client.Commands.Webhooks;
 
 internal static class EventWebhookCreate
@@ -53,11 +50,6 @@ internal static class EventWebhookCreate
             Nats = NatsOf(cli),
             Heartbeat = cli.Parse("--heartbeat", DurationSyntax.ParseNanoseconds),
         };
-        if (request.Heartbeat is not null)
-            await cli.Api.RequireFormatAsync(Formats.Version05, "heartbeats", ct);
-        if (request.Payload == "slack" || request.Nats is not null
-            || url.ToLowerInvariant().Split("://")[0] is "nats" or "tls" or "plugin")
-            await cli.Api.RequireFormatAsync(Formats.Plugins, "webhooks for NATS, Slack and plugins", ct);
         var response = await cli.Api.CreateEventWebhookAsync(request, ct);
         if (response.Secret is null)
         {

@@ -27,7 +27,7 @@ internal static class DisruptionBudgets
             {
                 var earlier = workload.Options.Labels.TryGetValue(BudgetLabels.Budgets, out var list) ? $"{list}," : "";
                 workload.Options.Set(BudgetLabels.Budgets, $"{earlier}{set.Prefixed(budget.Name)}:{rule}", spec);
-                // Version 0.3 and earlier support only this per-service limit.
+                // Deployed services have this per-service limit, so an unchanged manifest must keep it.
                 limits[workload] = Math.Min(limits.GetValueOrDefault(workload, int.MaxValue), Math.Max(0, limit));
                 workload.Options.Set(ServiceOptions.MaxUnavailable, $"{limits[workload]}", spec);
             }

@@ -68,8 +68,8 @@ internal static class WorkloadModes
         if (workload.HasNamedVolumes) // they already keep each pod on its node
             return;
         // No ordinal may run twice, so a lost node's pod is replaced only if a disconnected node stops (fences) it.
-        // Clients before 0.4 made every such StatefulSet exclusive, and never set Reschedule. It is always set here,
-        // so that the managers can tell whether the user asked for fencing.
+        // Reschedule is always set, so that the managers can tell whether the user asked for fencing: some stored
+        // StatefulSets are exclusive without that request, and lack the label.
         var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
         options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }

@@ -19,7 +19,7 @@ internal static class ServiceDomains
             if ((GatewayRules.IsProxyOption(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
-        // Validate now: managers before 0.4 cannot preview these labels while their network or secret is new.
+        // Validate now: a single service cannot be previewed while the network or secret of these labels is new.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);
         labels = RenameCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);

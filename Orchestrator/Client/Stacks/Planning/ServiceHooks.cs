@@ -12,7 +12,7 @@ internal static class ServiceHooks
             ? [KeyValuePair.Create(PodOptions.PreStop.Label, command)]
             : [];
 
-    /// <summary>An unsupported hook is only a warning, because version 0.2 deploys files with any hook.</summary>
+    /// <summary>An unsupported hook is only a warning, because deployed stacks may have any hook.</summary>
     /// <returns>the program and its arguments as a JSON array; null without a supported hook</returns>
     public static string? SingleCommand(Section service, string key)
     {

@@ -225,7 +225,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             {
                 service.Error(Tmpfs, e.Message, text.Location);
             }
-        // Stating the defaults must not replace the tasks of an earlier version, which has ignored them.
+        // Stating the defaults must not replace the tasks of a service that is stored without them.
         if (!flags.TrueForAll(TmpfsFlags.IsDefault))
             options.Options = flags.ConvertAll(flag => flag.Split('='));
         return TmpfsOf(target: parts[0], options) with { ReadOnly = isReadOnly };

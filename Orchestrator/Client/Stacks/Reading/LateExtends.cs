@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Docker Compose resolves <c>extends</c> in each file. Versions up to 0.4 merged the files first, and a stack
-/// may depend on that: a worker that extends <c>web</c> gets the production settings of <c>web</c>.</summary>
+/// <summary>Docker Compose resolves <c>extends</c> in each file. A deployed stack may depend on merging the files
+/// first: a worker that extends <c>web</c> gets the production settings of <c>web</c>.</summary>
 internal static class LateExtends
 {
     private const string Key = "extends";

@@ -161,7 +161,7 @@ internal sealed class ProjectReader(
         return local;
     }
 
-    /// <summary>Not an error, because versions up to 0.4 deploy such files.</summary>
+    /// <summary>Not an error, because deployed stacks may have such files.</summary>
     private void WarnAboutUnknownKeys(YamlValue value, string path, params string[] known)
     {
         foreach (var entry in (value as YamlMap)?.Entries ?? [])

@@ -12,8 +12,6 @@ internal static class BackupConflicts
     public static async Task CheckAsync(
         Invocation cli, StackPlan desired, StackState state, StackChanges changes, CancellationToken ct)
     {
-        if (!desired.Backups.IsEmpty)
-            await cli.Api.RequireBackupFeatureAsync("a backup policy in a Compose file or a claim", ct);
         if (!desired.Backups.IsEmpty && state.Backups is null)
             await cli.Api.ListBackupPoliciesAsync(ct); // reports the missing permission
         var stored = state.Backups ?? [];

@@ -27,7 +27,7 @@ internal sealed class DeployedPaths(
         select (spec, secret))
         .ToLookup(upload => upload.secret.SecretName, upload => (upload.spec.Name, upload.secret.File!));
 
-    /// <summary>The bind mounts that pin their services to a node. Also says whether uploads are supported.</summary>
+    /// <summary>The bind mounts that pin their services to a node.</summary>
     public BoundPathsDto Pins => pins;
 
     public bool HasUploadsOrVolumes => _uploadsBySecret.Count > 0 || MountedVolumePaths.Any();
@@ -64,9 +64,7 @@ internal sealed class DeployedPaths(
         var pins = await cli.Api.ListPathsAsync(stack, ct);
         var services = await cli.Api.ListStackServicesAsync(stack, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
-        var volumes = pins.AcceptsUploads
-            ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
-            : null;
+        var volumes = await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403);
         return new(stack, pins, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name));
     }
 

@@ -63,7 +63,7 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
         await BindFolders.CreateAsync(cli, folders, ct);
     }
 
-    /// <returns>null if no service changes, pinning is forbidden, or a manager is older than version 0.4</returns>
+    /// <returns>null if no service changes, or pinning is forbidden</returns>
     private async Task<BoundPathsDto?> TryPinAsync(
         PathBindRequestDto body, Func<PathBindRequestDto, Task<BoundPathsDto>> pin)
     {
@@ -78,12 +78,11 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
         {
             return await pin(body);
         }
-        catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
+        catch (CliException e) when (e.Status == 403)
         {
             var first = body.Paths!.Keys.Concat(Changes.AbsolutePaths.Keys).First();
             cli.Error.WriteLine($"Warning: {first} is not bound to a node, so a task may start on a node "
-                + $"without its data: {(e.Status == 403 ? e.Message : "a manager runs an older version")}. "
-                + "Use a placement constraint.");
+                + $"without its data: {e.Message}. Use a placement constraint.");
             return null;
         }
     }

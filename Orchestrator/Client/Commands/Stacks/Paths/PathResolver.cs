@@ -1,4 +1,5 @@
 using Orchestrator.Client.Stacks;
+using Orchestrator.Client.StoredData;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
@@ -99,7 +100,7 @@ internal sealed class PathResolver
             if (path != volumePath && _deployed.HasVolumeForPath(path) && MovedOwnerAround(path) is null)
                 return; // the path returns to its own volume
             if (record is null)
-                Import(path, source, volumePath);
+                Adopt(UnrecordedPathVolumes.Adopt(path, source, volumePath));
             else if (PathSpelling.DifferOnlyInLeadingDots(path, record.Path)
                 && !PathSpelling.IsValidIn(_plan.Folder, record))
                 Claim(path, source, record);
@@ -109,14 +110,11 @@ internal sealed class PathResolver
         }
     }
 
-    /// <summary>Versions before 0.6 kept the volume if one path ended with the other, and recorded nothing. The path
-    /// may have been deployed in that way for a long time, so it keeps the volume. The deployment records it.</summary>
-    private void Import(string path, string source, string volumePath)
+    private void Adopt((RecordedPathDto Entry, string Note) adopted)
     {
-        _resolved[path] = volumePath;
-        _moves.Add(Entry(path, source, volumePath));
-        Notes.Add($"{path} was {volumePath}, and keeps the data of that path. To choose another volume, set "
-            + $"{PlannedPathVolume.Key} on the mount.");
+        _resolved[adopted.Entry.Path] = adopted.Entry.VolumePath;
+        _moves.Add(adopted.Entry);
+        Notes.Add(adopted.Note);
     }
 
     private void Claim(string path, string source, RecordedPathDto record)

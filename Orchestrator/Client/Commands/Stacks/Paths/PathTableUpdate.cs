@@ -11,12 +11,10 @@ internal static class PathTableUpdate
     /// <param name="resolved">the result of <see cref="PathResolver"/></param>
     /// <param name="boundSources">the sources in that plan that stay bind mounts</param>
     /// <param name="final">the plan with its final mounts</param>
-    /// <returns>null if the table does not change, or a manager is older than version 0.6</returns>
+    /// <returns>null if the table does not change</returns>
     public static PathTableDto? After(
         StackPlan resolved, IEnumerable<string> boundSources, StackPlan final, DeployedPaths deployed)
     {
-        if (deployed.Pins.Recorded is not { } stored)
-            return null;
         var mounted = DeployedPaths.VolumePathsIn(final.Services.Select(service => service.Spec)).ToList();
         var volumes = (
             from pair in resolved.ProjectPaths.RemoveRange(boundSources)
@@ -33,7 +31,7 @@ internal static class PathTableUpdate
             .Select(pair => new RecordedPathDto { Path = pair.Value, Source = StackPaths.Normalize(pair.Key) })
             .UnionBy(deployed.RecordedBinds, entry => entry.Source);
         var paths = volumes.Concat(absent).Concat(binds).OrderBy(entry => entry.Path, StringComparer.Ordinal).ToList();
-        return paths.ToHashSet().SetEquals(stored) ? null : new() { Paths = paths };
+        return paths.ToHashSet().SetEquals(deployed.Pins.Recorded ?? []) ? null : new() { Paths = paths };
     }
 
     /// <summary>A role that may only create services can still deploy, and leaves the table as it is.</summary>

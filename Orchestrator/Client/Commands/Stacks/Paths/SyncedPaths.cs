@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>Finds project paths that cannot be uploaded, but that the user has synced to a node, such as with rsync.
-/// Their mounts stay bind mounts. Version 0.3 did not upload such paths, so its scripts sync the project.</summary>
+/// Their mounts stay bind mounts.</summary>
 internal static class SyncedPaths
 {
     /// <param name="mounts">the stack's mounts of paths that are relative to the Compose file</param>

@@ -12,7 +12,7 @@ internal static class UploadModes
 {
     public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
 
-    /// <summary>The secret's label with the umask in octal. Absent for the default, and before version 0.5.</summary>
+    /// <summary>The secret's label with the umask in octal. Absent for the default, and in older secrets.</summary>
     private const string Label = "swarmnet.umask";
 
     private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;

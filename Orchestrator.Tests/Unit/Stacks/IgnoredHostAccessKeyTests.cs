@@ -7,7 +7,7 @@ using Orchestrator.Tests.Unit.Kubernetes;
 namespace Orchestrator.Tests.Unit.Stacks;
 
 /// <summary>A service that was stored without the host access of its Compose file is deployed again.</summary>
-public sealed class LegacyHostAccessTests
+public sealed class IgnoredHostAccessKeyTests
 {
     private const string Deploy = "stack deploy -d --resolve-image never -c - shop";
     private const AgentCapabilities All = AgentCapabilities.AllowsPrivileged | AgentCapabilities.AllowsDevices | AgentCapabilities.AllowsHostPid;

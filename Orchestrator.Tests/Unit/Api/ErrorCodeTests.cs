@@ -1,16 +1,15 @@
 using System.Net;
 using System.Text;
-using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 using Orchestrator.Manager.Api;
 
 namespace Orchestrator.Tests.Unit.Api;
 
 /// <summary>
-/// Released clients derive exit codes, hints and the steps of <c>stack deploy</c> from these statuses and phrases.
-/// When rewording an error, keep its phrases: do not change the expectations here.
+/// Clients derive exit codes, hints and the steps of <c>stack deploy</c> from these statuses and codes. Scripts for
+/// Docker match the phrases, so keep them when rewording an error.
 /// </summary>
-public sealed class ErrorCompatibilityTests
+public sealed class ErrorCodeTests
 {
     private const string Port = """ "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":8080}]} """;
 
@@ -78,15 +77,6 @@ public sealed class ErrorCompatibilityTests
     }
 
     [Test]
-    public async Task Errors_caused_by_an_older_manager_keep_their_phrases()
-    {
-        await _host.AsManagerAsync(isOlder: true);
-        Check(await CreateAsync("web", Port), 503, "ingress_unavailable", "mode=ingress");
-        var secret = await _host.PostAsync("/secrets/create", """{"Name":"key","Data":"YQ=="}""");
-        Assert.That((string?)secret.Json["code"], Is.EqualTo("upgrade_required"));
-    }
-
-    [Test]
     public async Task A_dependency_cycle_keeps_its_phrase()
     {
         await _host.AsManagerAsync();
@@ -125,7 +115,6 @@ public sealed class ErrorCompatibilityTests
         Assert.That((response.Status, (string?)response.Json["code"]), Is.EqualTo((status, code)), response.Body);
         foreach (var phrase in phrases)
             Assert.That(response.Message, Does.Contain(phrase));
-        Assert.That(LegacyErrors.CodeOf(status, response.Message), Is.EqualTo(code), "the message has a phrase of another error");
     }
 
     private static void CheckConflict(Answer response, string service)

@@ -1,15 +1,13 @@
-using Orchestrator.Client.Commands;
-using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Client.Legacy;
+namespace Orchestrator.Client.StoredData;
 
-/// <summary>Versions before 0.3 ignored the Compose keys privileged, devices and pid. Redeploying a service of such a
-/// version omits them while no node allows that host access, because its new tasks would be unschedulable.</summary>
-internal static class LegacyHostAccess
+/// <summary>Some stored services were created while the Compose keys privileged, devices and pid were ignored.
+/// Redeploying one omits them while no node allows that host access, because its new tasks would be unschedulable.
+/// </summary>
+internal static class IgnoredHostAccessKeys
 {
     /// <summary>The Compose key and service label for each kind of host access that a daemon can allow.</summary>
     private static readonly Dictionary<string, (string Key, string Label)> Settings = new(StringComparer.Ordinal)
@@ -32,7 +30,8 @@ internal static class LegacyHostAccess
             if (!stored.TryGetValue(service.Spec.Name!, out var before) || requested.Length == 0
                 || requested == Requested(before.Spec))
                 continue;
-            var ignored = (await IgnoredAsync(cli, before, requested, ct)).Select(value => Settings[value]).ToList();
+            var ignored = (await cli.Api.GetIgnoredHostAccessAsync(before.Id, requested, ct)).Ignored
+                .Select(value => Settings[value]).ToList();
             if (ignored.Count == 0)
                 continue;
             cli.Error.WriteLine($"Warning: service {service.Spec.Name} is deployed without "
@@ -48,17 +47,4 @@ internal static class LegacyHostAccess
 
     private static string Requested(ServiceSpecDto spec) =>
         spec.Labels is null ? "" : HostAccessSetting.Format(HostAccessSetting.RequiredBy(spec.Labels));
-
-    private static async Task<IReadOnlyList<string>> IgnoredAsync(
-        Invocation cli, ServiceDto service, string requested, CancellationToken ct)
-    {
-        var response = await OptionalCall.TryAsync(
-            () => cli.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct), PathClient.IsUnsupported);
-        if (response is not null)
-            return response.Ignored;
-        // Managers before 0.4 lack that endpoint. One that also lacks namespaces predates 0.3, and ignores all keys.
-        var namespaces = await OptionalCall.TryAsync(
-            () => cli.Api.ListNamespacesAsync(ct), LegacyErrors.IsUnknownRoute);
-        return namespaces is null ? requested.Split(',') : [];
-    }
 }
