@@ -6,7 +6,6 @@ using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Simulation;
 
@@ -27,12 +26,7 @@ public sealed class ControlPlaneSimulationTests
         var plane = new ControlPlane(seed);
         if (seed % 2 == 0)
             AddNetworks(plane);
-        if (seed % 4 == 0)
-            plane.Propose(new Transaction { Format = Formats.Lifecycle });
         Simulate(plane, seed, steps: 120);
-        if (seed % 2 != 0)
-            Assert.That(plane.Log.Select(command => FormatRules.Of(RecordSerializer.Deserialize<Transaction>(command))),
-                Is.All.EqualTo(Formats.Lowest), "a cluster that has no higher level writes only what older managers read");
     }
 
     [Test]
@@ -51,14 +45,12 @@ public sealed class ControlPlaneSimulationTests
     public void Every_service_mode_converges_in_many_runs([Range(100, 299)] int hundred) =>
         Every_service_mode_converges_in_a_batch_of_runs(hundred);
 
-    /// <summary>No manager is of an older version, so all service modes and update policies are covered.</summary>
     [Test]
     public void Every_service_mode_converges_in_a_batch_of_runs([Range(21, 23)] int hundred)
     {
         for (var seed = hundred * Hundred; seed < (hundred * Hundred) + SeedsPerHundred; seed++)
         {
             var plane = new ControlPlane(seed);
-            plane.Propose(new Transaction { Format = Formats.Lifecycle });
             if (seed % 2 == 0)
                 AddNetworks(plane);
             Simulate(plane, seed, steps: 60);
@@ -270,7 +262,7 @@ public sealed class ControlPlaneSimulationTests
     }
 
     private static ServiceMode ModeOf(ControlPlane plane, ServiceMode replicated) =>
-        plane.State.Format < Formats.Lifecycle || plane.Random.Next(3) == 0 ? replicated : replicated with
+        plane.Random.Next(3) == 0 ? replicated : replicated with
         {
             Kind = (ModeKind)plane.Random.Next(4),
             MaxConcurrent = (ulong)plane.Random.Next(4),
@@ -278,7 +270,7 @@ public sealed class ControlPlaneSimulationTests
         };
 
     private static UpdatePolicy? PolicyOf(ControlPlane plane) =>
-        plane.State.Format < Formats.Lifecycle || plane.Random.Next(3) == 0 ? null : new UpdatePolicy
+        plane.Random.Next(3) == 0 ? null : new UpdatePolicy
         {
             Parallelism = (ulong)plane.Random.Next(3),
             Delay = TimeSpan.FromSeconds(plane.Random.Next(2) * 10),

@@ -83,7 +83,7 @@ public sealed class AutoscaleSimulationTests
                 : labels.Add(label, $"min=1,max={cluster.Hosts.Length},cpu=50%,down-window={Window.TotalSeconds}s"),
         };
         var changes = UserWrites.Update(state, service, spec, manager.Clock.GetUtcNow());
-        manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+        manager.Propose(new Transaction { Changes = changes }, fence: 0, _ => { });
     });
 
     private static void Require(bool holds, string rule, Service service) => SafetyViolation.Unless(holds, rule, () => $"{service.Id}");

@@ -6,6 +6,9 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 /// <summary>A simulated host: its containers, its agent's saved state, and the current agent process.</summary>
 internal sealed class Host
 {
+    public static readonly AgentCapabilities AllCapabilities =
+        Enum.GetValues<AgentCapabilities>().Aggregate((all, capability) => all | capability);
+
     private readonly SimulatedCluster _cluster;
 
     public Host(SimulatedCluster cluster, int number)
@@ -32,7 +35,7 @@ internal sealed class Host
     public HostStorage? Storage { get; set; }
 
     public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? (_cluster.HasGateway
-        ? BasicDescription with { Runtime = "docker", Capabilities = HostStorage.AllAbilities, Networking = new() }
+        ? BasicDescription with { Runtime = "docker", Capabilities = AllCapabilities }
         : BasicDescription);
 
     private NodeDescription BasicDescription => new()
@@ -40,9 +43,8 @@ internal sealed class Host
         Hostname = Id.Value,
         Platform = new Platform { Os = "linux", Architecture = "x86_64" },
         Resources = new NodeResources { NanoCpus = 8_000_000_000, MemoryBytes = Memory },
-        Capabilities = (_cluster.Usage.IsEnabled ? AgentCapabilities.UsageReports : AgentCapabilities.None)
-            | (_cluster.HasNamespaces ? AgentCapabilities.MultiTenancy : AgentCapabilities.None),
-        Networking = _cluster.HasNamespaces ? new() : null,
+        Capabilities = AllCapabilities & ~AgentCapabilities.Volumes,
+        Networking = new(),
     };
 
     /// <summary>Bytes.</summary>

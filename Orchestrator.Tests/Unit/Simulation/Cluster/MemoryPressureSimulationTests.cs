@@ -57,7 +57,7 @@ public sealed class MemoryPressureSimulationTests
         {
             var spec = new ClusterSpec { Labels = StringMap.Empty.Add(LabelNames.MemoryEviction, "true") };
             var row = Change.Create(new Core.Model.Cluster { Id = new("cluster"), Spec = spec });
-            manager.Propose(new Transaction { Changes = [row], Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+            manager.Propose(new Transaction { Changes = [row] }, fence: 0, _ => { });
         }
         Vary(cluster);
     });

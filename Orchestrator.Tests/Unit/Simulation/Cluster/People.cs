@@ -51,7 +51,7 @@ internal sealed class People(SimulatedCluster cluster) : IWorkload
         if (changes.IsEmpty || changes.Any(RevivesService))
             return;
         _isWaiting = true;
-        manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => _isWaiting = false);
+        manager.Propose(new Transaction { Changes = changes }, fence: 0, _ => _isWaiting = false);
         // A manager that crashes never responds.
         cluster.After(TimeSpan.FromSeconds(5), () => _isWaiting = false);
     }

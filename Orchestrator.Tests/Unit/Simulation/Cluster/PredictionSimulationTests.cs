@@ -82,7 +82,7 @@ public sealed class PredictionSimulationTests
         {
             var spec = plain.Spec with { Labels = plain.Spec.Labels.Add(AutoscaleOptions.Policy.Label, Policy) };
             var changes = UserWrites.Update(manager.State, plain, spec, manager.Clock.GetUtcNow());
-            manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+            manager.Propose(new Transaction { Changes = changes }, fence: 0, _ => { });
         }
         EnableAutoscaling(cluster);
     });

@@ -30,7 +30,6 @@ public sealed class QueueSimulationTests
 
         void SetUp(SimulatedCluster cluster)
         {
-            cluster.HasNamespaces = true;
             cluster.Observers.Add((before, after) =>
             {
                 if (ReferenceEquals(before.Reservations, after.Reservations))
@@ -53,7 +52,7 @@ public sealed class QueueSimulationTests
             ImmutableArray<Change> changes = !cluster.IsHealed ? NextChanges(cluster, manager)
                 : [.. manager.State.Services.Values.Where(service => healedRounds >= 8 && service.Namespace.Length > 0).Select(Change.Delete)];
             if (!changes.IsEmpty)
-                manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+                manager.Propose(new Transaction { Changes = changes }, fence: 0, _ => { });
         }
         Submit(cluster, cluster.IsHealed ? healedRounds + 1 : 0);
     });

@@ -109,7 +109,7 @@ public sealed class ScaleToZeroSimulationTests
                 Template = new TaskTemplate { Container = new ContainerSpec { Image = $"{Images.Good}:1" } },
             };
             var changes = UserWrites.Create(manager.State, new ServiceId($"site{manager.State.Index}"), spec, Now);
-            manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+            manager.Propose(new Transaction { Changes = changes }, fence: 0, _ => { });
         }
 
         private ImmutableArray<RequestSample> Sample(Host host) =>

@@ -65,9 +65,6 @@ internal sealed class SimulatedCluster : IApplication
 
     public SimulatedUsage Usage { get; }
 
-    /// <summary>The agents support namespaces, for services on the network <c>none</c>.</summary>
-    public bool HasNamespaces { get; set; }
-
     /// <summary>The agents support everything that routes need. A program listens on the port in its variable PORT.</summary>
     public bool HasGateway { get; set; }
 
@@ -122,7 +119,7 @@ internal sealed class SimulatedCluster : IApplication
     {
         if (Rules.State.Cluster is not null)
             return;
-        var first = Transaction.Of([.. objects.Select(Change.Create)]) with { Format = Transaction.CurrentFormat };
+        var first = Transaction.Of([.. objects.Select(Change.Create)]);
         SafetyViolation.Unless(
             StateStore.After(StateSnapshot.Empty, first, out var refusal) is not null, "a state can be loaded",
             () => $"{refusal}");

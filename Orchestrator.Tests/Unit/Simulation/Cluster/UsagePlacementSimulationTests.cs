@@ -61,7 +61,7 @@ public sealed class UsagePlacementSimulationTests
         if (!cluster.IsHealed)
             cluster.Usage.Others[cluster.Hosts[cluster.Random.Next(cluster.Hosts.Length)].Id] = new(cluster.Random.Next(8), 0, 0, 0);
         if (cluster.AnyManager() is { State.Nodes.IsEmpty: false } manager && Missing(cluster, manager) is { IsEmpty: false } changes)
-            manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+            manager.Propose(new Transaction { Changes = changes }, fence: 0, _ => { });
         Vary(cluster, continues);
     });
 

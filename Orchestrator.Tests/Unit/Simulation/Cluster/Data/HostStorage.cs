@@ -9,9 +9,6 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 {
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
 
-    public static readonly AgentCapabilities AllAbilities =
-        Enum.GetValues<AgentCapabilities>().Aggregate((all, ability) => all | ability);
-
     private readonly SortedDictionary<string, DiskVolume> _volumes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, PushedImage> _images = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rejectedImages = new(StringComparer.Ordinal);
@@ -26,8 +23,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     public NodeDescription AddTo(NodeDescription description) => description with
     {
         Runtime = "docker",
-        Capabilities = AllAbilities,
-        Networking = new(),
+        Capabilities = Host.AllCapabilities,
         EngineLabels = StringMap.Empty.Add(PushedImage.SupportLabel, "1")
             .AddRange(_images.Values.Select(image => image.ToLabel())),
         Volumes = new() { Volumes = [.. _volumes.Values.Select(volume => volume.Entry)], Removals = _removals },
