@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Tests.Support.Sessions;
 
@@ -73,6 +74,22 @@ public sealed class ControllerLoopTests
         proposer.MaxBytes = int.MaxValue;
         time.Advance(TimeSpan.FromMilliseconds(20));
         await controller.DecidedAsync(times: 2, ct);
+    }
+
+    [Test]
+    public async Task A_decision_that_commits_after_its_timeout_is_not_made_twice([Values(1, 3)] int timeouts, CancellationToken ct)
+    {
+        var plane = new ControlPlane();
+        plane.AddService("db", 1);
+        var log = new StalledLog(plane, timeouts);
+        var context = new ControllerContext(plane.Store, log, time, IdSource.Secure, static () => 0);
+        await using (new Loop(new ControllerLoop(new ServiceController(), context, NullLogger.Instance), ct))
+            await Eventually.True("the log commits again", () =>
+            {
+                time.Advance(TimeSpan.FromSeconds(1));
+                return log.HasCommitted;
+            });
+        Assert.That(log.MostTasks, Is.EqualTo(1));
     }
 
     [Test]
@@ -154,6 +171,34 @@ public sealed class ControllerLoopTests
             stop.Dispose();
             Assert.That(running.IsCanceled, $"the loop has not ended as it was told to: {running.Exception}");
         }
+    }
+
+    /// <summary>The first proposals time out, as on a disk that hangs. They commit together with the next one.</summary>
+    private sealed class StalledLog(ControlPlane plane, int timeouts) : IProposer
+    {
+        private readonly Queue<Transaction> uncommitted = new();
+        private int proposals;
+
+        public bool HasCommitted => Volatile.Read(ref proposals) > timeouts;
+
+        public int MostTasks { get; private set; }
+
+        public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
+        {
+            var transaction = RecordSerializer.Deserialize<Transaction>(command);
+            if (Interlocked.Increment(ref proposals) <= timeouts)
+            {
+                uncommitted.Enqueue(transaction);
+                throw new ProposalException(ProposalFailure.Overloaded, "it is not known whether the change was made");
+            }
+            while (uncommitted.TryDequeue(out var earlier))
+                plane.Propose(earlier);
+            var applied = plane.Propose(transaction);
+            MostTasks = Math.Max(MostTasks, plane.State.Tasks.Count);
+            return new(applied);
+        }
+
+        public ValueTask ReadBarrierAsync(CancellationToken ct) => ValueTask.CompletedTask;
     }
 
     private sealed class ScriptedController(Func<ReconcileContext, ControllerDecision> decide) : IController

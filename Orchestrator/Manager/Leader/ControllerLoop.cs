@@ -17,6 +17,8 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
 {
     private const int MaxRequests = 10_000;
 
+    private static readonly TimeSpan BarrierRetryDelay = TimeSpan.FromSeconds(1);
+
     private readonly Channel<string> _requests = Channel.CreateBounded<string>(MaxRequests);
     private readonly ControllerQueue _queue = new(controller, context.Random);
     private readonly MonotonicClock _clock = new(context.Time);
@@ -24,6 +26,9 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
 
     /// <summary>Completes when there is a request, which wakes the loop.</summary>
     private Task? _requested;
+
+    /// <summary>A proposal has failed, but may be in the log and commit later.</summary>
+    private bool _hasUnknownOutcome;
 
     /// <summary>See <see cref="IController.Request"/>. Thread-safe; drops the request if the queue is full.</summary>
     public void Request(string key) => _requests.Writer.TryWrite(key);
@@ -70,7 +75,26 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
             await Task.Yield();
         }
         var rejected = (await Task.WhenAll(proposals)).OfType<string>().Distinct(StringComparer.Ordinal).ToArray();
+        while (_hasUnknownOutcome)
+            _hasUnknownOutcome = !await TryWriteBarrierAsync(ct);
         _queue.Complete(due, rejected, _clock.Now);
+    }
+
+    /// <summary>Commits an empty transaction, which is applied after every earlier entry. A decision before that could
+    /// repeat one that is still in the log, and create a second task in a slot. A read barrier is not enough: it waits
+    /// only for the entries that are committed already.</summary>
+    private async Task<bool> TryWriteBarrierAsync(CancellationToken ct)
+    {
+        try
+        {
+            await context.Proposer.ProposeAsync(Transaction.Of(), ct);
+            return true;
+        }
+        catch (ProposalException exception) when (exception.Failure != ProposalFailure.ShuttingDown)
+        {
+            await Task.Delay(BarrierRetryDelay, context.Time, ct);
+            return false;
+        }
     }
 
     /// <returns>the key if the proposal was rejected or failed; otherwise null</returns>
@@ -92,6 +116,8 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         catch (ProposalException exception) when (exception.Failure != ProposalFailure.ShuttingDown)
         {
             LogNotWritten(logger, controller.Name, key, part.Changes.Length, exception.Message);
+            if (exception.Failure is ProposalFailure.Overloaded or ProposalFailure.NoLeader)
+                _hasUnknownOutcome = true;
         }
         return key;
     }

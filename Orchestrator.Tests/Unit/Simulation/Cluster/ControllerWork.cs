@@ -1,4 +1,5 @@
 using Orchestrator.Control;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
@@ -13,6 +14,7 @@ internal sealed class ControllerWork
     private ulong _seen;
     private int _inFlight;
     private bool _isScheduled;
+    private bool _hasUnknownOutcome;
 
     public ControllerWork(SimulatedCluster cluster, Office leader, IController controller)
     {
@@ -67,10 +69,24 @@ internal sealed class ControllerWork
             _refused.Add(key);
         if (applied?.Rejection is { Kind: not RefusalKind.Stale } refusal)
             _cluster.Trace(() => $"a decision for {key} is refused: {refusal}");
-        if (--_inFlight > 0)
-            return;
-        Settle();
-        LookSoon();
+        _hasUnknownOutcome |= applied is null;
+        Continue();
+    }
+
+    /// <summary>Like the real loop, it commits an empty transaction after a proposal that may still be in the log.</summary>
+    private void Continue()
+    {
+        if (_inFlight == 1 && _hasUnknownOutcome)
+            _leader.Propose(Transaction.Of(), applied =>
+            {
+                _hasUnknownOutcome = applied is null;
+                _leader.After(TimeSpan.FromSeconds(_hasUnknownOutcome ? 1 : 0), Continue);
+            });
+        else if (--_inFlight == 0)
+        {
+            Settle();
+            LookSoon();
+        }
     }
 
     private void Settle()
