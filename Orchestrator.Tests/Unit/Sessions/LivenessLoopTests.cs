@@ -29,8 +29,10 @@ public sealed class LivenessLoopTests
         stall.SetResult();
         await time.PassAsync(2);
         Assert.That(store.Current.Node(Id)!.Status.State, Is.EqualTo(NodeState.Ready));
-        await stop.CancelAsync();
-        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        await time.PassAsync(2 * (int)store.Current.HeartbeatTimeouts.Down.TotalSeconds); // doubled after a stall
+        Assert.That(store.Current.Node(Id)!.IsDown, "the loop still detects a real timeout");
+        await StopAsync(loop, stop);
     }
 
     [TestCase(0, 1)]
@@ -62,8 +64,7 @@ public sealed class LivenessLoopTests
             await time.PassAsync(1);
         }
         Assert.That(store.Current.Node(Id)!.IsDown);
-        await stop.CancelAsync();
-        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StopAsync(loop, stop);
     }
 
     [Test]
@@ -91,8 +92,7 @@ public sealed class LivenessLoopTests
 
         await time.PassAsync(timeout);
         Assert.That(log.Text, Does.Contain("is down"));
-        await stop.CancelAsync();
-        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StopAsync(loop, stop);
     }
 
     [Test]
@@ -113,7 +113,16 @@ public sealed class LivenessLoopTests
         time.Set(TimeSpan.FromHours(1));
         await time.PassAsync(9);
         Assert.That(store.Current.Node(Id)!.Status.State, Is.EqualTo(NodeState.Ready));
+
+        await time.PassAsync((int)store.Current.HeartbeatTimeouts.Down.TotalSeconds);
+        Assert.That(store.Current.Node(Id)!.IsDown, "the loop still detects a real timeout");
+        await StopAsync(loop, stop);
+    }
+
+    private static async Task StopAsync(Task loop, CancellationTokenSource stop)
+    {
+        Assert.That(loop.IsCompleted, Is.False, $"the loop has ended by itself: {loop.Exception}");
         await stop.CancelAsync();
-        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Assert.ThatAsync(() => loop, Throws.InstanceOf<OperationCanceledException>());
     }
 }
