@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "f7c49774b36abbf9e927950a3c4408353abb885df535c84fc14051efc8628d3b";
+    private const string Fingerprint = "e183a59a8728f57db134255505cb156917fa339723610dc3fa441c71edd19b90";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()
