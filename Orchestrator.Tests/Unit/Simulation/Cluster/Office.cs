@@ -73,11 +73,15 @@ internal sealed class Office
     }
 
     /// <summary>The callback is skipped if the leadership has ended.</summary>
-    public void Propose(Transaction transaction, Action<Applied?> answer) => Manager.Propose(transaction, Term, applied =>
+    public void Propose(Transaction transaction, Action<Applied?> answer)
     {
-        if (!IsOver)
-            answer(applied);
-    });
+        _cluster.Rules.Proposed(this, transaction);
+        Manager.Propose(transaction, Term, applied =>
+        {
+            if (!IsOver)
+                answer(applied);
+        });
+    }
 
     /// <param name="done">whether the changes were accepted; true at once if there are none</param>
     public void Write(ImmutableArray<Change> changes, Action<bool> done)

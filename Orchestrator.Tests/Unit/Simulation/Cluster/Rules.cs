@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.NodeAgent.Runtime;
-using Orchestrator.Raft;
 using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
@@ -11,9 +10,6 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// <summary>Time units without a heartbeat after which a node may be marked down.</summary>
     private static readonly long MinDownGap = HostClock.Units(Defaults.HeartbeatPeriod * (Defaults.HeartbeatGrace - 1));
 
-    /// <summary>The proposal timeout in time units.</summary>
-    private static readonly long WriteTimeout = HostClock.Units(new RaftNodeOptions { Directory = "", Node = "" }.ProposalTimeout);
-
     private readonly Dictionary<ulong, Manager> _leaders = [];
     private readonly Dictionary<string, ServiceTask> _known = new(StringComparer.Ordinal);
 
@@ -23,12 +19,8 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// <summary>Tasks that were to move to another node once their replacements run.</summary>
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
 
-    private readonly Dictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
-
-    /// <summary>The volume that each slot wrote to. The workloads never allow failover.</summary>
-    private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
-
-    private readonly HashSet<string> _withResetData = new(StringComparer.Ordinal);
+    /// <summary>By node: the time of the last heartbeat that a current leader has received.</summary>
+    private readonly Dictionary<string, long> _heardAt = new(StringComparer.Ordinal);
 
     /// <summary>Tasks that the destroyed managers may have stopped, although the restored state wants them.</summary>
     private readonly HashSet<string> _ofLostLog = new(StringComparer.Ordinal);
@@ -40,6 +32,8 @@ internal sealed class Rules(SimulatedCluster cluster)
 
     /// <summary>When the newest leader began to act, on the steady clock of the first host.</summary>
     public DateTimeOffset ElectedAt { get; private set; }
+
+    public OwnDataChecker OwnData { get; } = new();
 
     public void Leads(Manager manager, ulong term)
     {
@@ -57,16 +51,24 @@ internal sealed class Rules(SimulatedCluster cluster)
         _ofLostLog.UnionWith(_known.Keys);
     }
 
-    /// <summary>A user has reset the service's volume, so its tasks may start on another one.</summary>
-    public void ForgetData(string service) => _withResetData.Add(service);
-
     /// <summary>Records a heartbeat if the newest leader received it.</summary>
     public void Heard(NodeId node, ulong term)
     {
-        if (_leaders.Keys.Max() != term)
-            return;
-        var (lastAt, resumedAt) = _heartbeats.GetValueOrDefault(node.Value);
-        _heartbeats[node.Value] = new Heartbeats(cluster.Time.Now, cluster.Time.Now - lastAt >= MinDownGap ? cluster.Time.Now : resumedAt);
+        if (_leaders.Keys.Max() == term)
+            _heardAt[node.Value] = cluster.Time.Now;
+    }
+
+    /// <summary>Checks a leader's decision. Heartbeats may resume before it commits, which can take any time.</summary>
+    public void Proposed(Office leader, Transaction transaction)
+    {
+        if (_leaders.Keys.Max() != leader.Term)
+            return; // it cannot commit
+        foreach (var node in transaction.Changes.Select(change => change.Value).OfType<Node>())
+        {
+            var silence = cluster.Time.Now - _heardAt.GetValueOrDefault(node.Key);
+            Require(!node.IsDown || leader.State.Node(node.Id) is not { IsDown: false } || silence >= MinDownGap,
+                "only silent nodes are down", () => $"{node.Id} was heard of {(double)silence / HostClock.Second} s ago");
+        }
     }
 
     /// <summary>Checks an entry when the first manager applies it.</summary>
@@ -96,8 +98,8 @@ internal sealed class Rules(SimulatedCluster cluster)
     {
         var task = _known[container.TaskId.Value];
         RequireSingleWriter(task, container);
-        if (host.Storage is null && !_withResetData.Contains(container.Assignment.ServiceName))
-            RequireOwnData(host, task, container.Assignment);
+        if (host.Storage is null)
+            OwnData.Started(host.Id, task, container.Assignment);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
             .Where(other => other != container && !_onceLost.Contains(other.TaskId.Value)
                 && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.SlotKey == task.SlotKey)
@@ -139,15 +141,6 @@ internal sealed class Rules(SimulatedCluster cluster)
         Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
     }
 
-    private void RequireOwnData(Host host, ServiceTask task, Assignment assignment)
-    {
-        if (task.PinnedNode is not null || assignment.Template.Container.Mounts is not [{ Type: MountType.Volume } mount])
-            return;
-        var (slot, used) = ((assignment.ServiceName, task.Slot), (host.Id, mount.Source));
-        Require(_data.TryAdd(slot, used) || _data[slot] == used, "no task starts on an empty or stale volume",
-            () => $"{Show(task)} starts on {used}, but its data is on {_data[slot]}");
-    }
-
     private static void Require(bool holds, string rule, Func<string> because) => SafetyViolation.Unless(holds, rule, because);
 
     private void Check(StateSnapshot before, ServiceTask? old, ServiceTask? now)
@@ -164,8 +157,11 @@ internal sealed class Rules(SimulatedCluster cluster)
             _moved.Add(now.Key);
         cluster.Trace(() => Show(now));
         if (now.NodeId is { } node)
+        {
+            OwnData.Placed(now, State.SpecOf(now).Name);
             Require(State.AllocatedOn(node).MemoryBytes <= Host.Memory, "no node is promised more than it has",
                 () => $"{node} with {Show(now)}");
+        }
         if (old is null)
             return;
         Require(now.Desired >= old.Desired, "desired states only grow", () => $"{Show(old)}, then {Show(now)}");
@@ -183,10 +179,6 @@ internal sealed class Rules(SimulatedCluster cluster)
         cluster.Trace(() => $"{now.Id} is {now.Status.State} {now.Status.Message}, {now.Spec.Availability}");
         if (now.Status.State != NodeState.Down || old is null || old.Status.State == NodeState.Down)
             return;
-        // Heartbeats may resume while the down status is being written, which is slow if the leader's disk hangs.
-        var (lastAt, resumedAt) = _heartbeats.GetValueOrDefault(now.Key);
-        Require(cluster.Time.Now - lastAt >= MinDownGap || cluster.Time.Now - resumedAt < WriteTimeout, "only silent nodes are down",
-            () => $"{now.Id} was heard of {(double)(cluster.Time.Now - lastAt) / HostClock.Second} s ago");
         foreach (var task in State.TasksOn(now.Id).Values.Where(task => !task.Status.State.IsTerminal()))
             _onceLost.Add(task.Key);
     }
@@ -219,7 +211,4 @@ internal sealed class Rules(SimulatedCluster cluster)
         $"task {task.Id.Value[..6]} {NameOf(task)}.{task.Run}/{task.Slot}{task.PinnedNode} revision {task.Revision} "
         + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error} "
         + $"{task.Suspension?.Reason} {task.Status.Suspension?.Phase}";
-
-    /// <param name="SpokeAgainAt">When heartbeats resumed after the last gap that reached the timeout.</param>
-    private readonly record struct Heartbeats(long HeardAt, long SpokeAgainAt);
 }

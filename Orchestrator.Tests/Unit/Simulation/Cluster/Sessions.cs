@@ -74,13 +74,21 @@ internal sealed class Sessions
     private void CheckTimeouts()
     {
         _heartbeats = LeaderFaults.ExtendTimeouts(_leader.State, _heartbeats, Now);
-        foreach (var node in NodeLiveness.Evaluate(_leader.State, _heartbeats, Now).Lost)
+        var lost = NodeLiveness.Evaluate(_leader.State, _heartbeats, Now).Lost.ToList();
+        var unfinished = lost.Count + 1; // like the real loop, the next check waits for these writes
+        foreach (var node in lost)
         {
             if (Find(node) is { } session)
                 Close(session);
-            _leader.ChangeNode(node, DownIfTimedOut, _ => { });
+            _leader.ChangeNode(node, DownIfTimedOut, _ => Finish());
         }
-        _leader.After(Limits.Down / 5, CheckTimeouts);
+        Finish();
+
+        void Finish()
+        {
+            if (--unfinished == 0)
+                _leader.After(Limits.Down / 5, CheckTimeouts);
+        }
     }
 
     private HeartbeatTimeouts Limits => _leader.State.HeartbeatTimeouts;

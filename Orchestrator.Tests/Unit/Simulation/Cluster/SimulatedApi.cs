@@ -16,6 +16,14 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedApi(SimulatedCluster cluster)
 {
+    private readonly List<(Manager Manager, Task Request)> _unanswered = [];
+
+    /// <summary>
+    /// A request awaits its result. Users must not retry meanwhile: a follower also resends each proposal until it
+    /// times out, so retries at a fixed rate can fill the log faster than a group with small appends commits it.
+    /// </summary>
+    public bool IsWaiting => _unanswered.Exists(IsPending);
+
     /// <summary>Called with each refused command.</summary>
     public Action<string, ApiException> Refused { get; init; } = (_, _) => { };
 
@@ -35,12 +43,17 @@ internal sealed class SimulatedApi(SimulatedCluster cluster)
         };
         if (space is not null)
             context = context.For(new DefaultHttpContext { User = Caller.Local.In(Namespaces.FromStored(space)) });
-        proposer.Follow(RunAsync(command, () => request(context)));
+        var running = RunAsync(command, () => request(context));
+        _unanswered.RemoveAll(one => !IsPending(one));
+        _unanswered.Add((manager, running));
+        proposer.Follow(running);
     }
 
     /// <inheritdoc cref="Send"/>
     public void Write(string? space, string command, Func<ManagerContext, IEnumerable<Change>> decide) =>
         Send(space, command, manager => manager.CommitAsync(_ => decide(manager), CancellationToken.None));
+
+    private static bool IsPending((Manager Manager, Task Request) one) => one.Manager.IsAlive && !one.Request.IsCompleted;
 
     private async Task RunAsync(string command, Func<Task> request)
     {

@@ -16,8 +16,9 @@ internal sealed class Checker
         Ledger = new Ledger(History, world.Users.Restore([]));
         var terms = new Terms();
         Memberships = new MembershipChecker(first, terms);
-        _leaders = new LeaderChecker(Ledger, Memberships, terms);
-        _logs = new LogChecker(world, Ledger, Memberships, terms);
+        MembershipLog = new MembershipLog(first);
+        _leaders = new LeaderChecker(Ledger, MembershipLog, terms);
+        _logs = new LogChecker(world, Ledger, Memberships, MembershipLog, terms);
     }
 
     public LinearizabilityChecker History { get; }
@@ -25,6 +26,8 @@ internal sealed class Checker
     public Ledger Ledger { get; }
 
     public MembershipChecker Memberships { get; }
+
+    public MembershipLog MembershipLog { get; }
 
     /// <summary>How many terms had a leader.</summary>
     public int Leaderships => _leaders.Count;

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>Invariants on leader election and on how soon a leader must step down.</summary>
-internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships, Terms terms)
+internal sealed class LeaderChecker(Ledger ledger, MembershipLog memberships, Terms terms)
 {
     /// <summary>An election timeout and the grace period.</summary>
     private const int LongestWait = 4 * World.ElectionTicks;
@@ -18,13 +18,15 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
     {
         var seen = _seen.GetOrCreateValue(process);
         RequireMonotonic(process, seen);
+        var lastBefore = seen.Last ?? process.Member.Disk.Last;
+        seen.Last = process.Core.LastPosition;
         if (!process.Leads)
         {
             (seen.LeadsSince, seen.BehindSince) = (null, null);
             return;
         }
         if (seen.LeadsSince is null || seen.Term != seen.LeadsInTerm)
-            Begin(process, seen);
+            Begin(process, seen, lastBefore);
         RequireResponsiveDisk(process, seen);
         if (!ReferenceEquals(seen.Membership, process.Core.Membership))
             (seen.Membership, seen.MembershipSince) = (process.Core.Membership, process.Ticks);
@@ -47,7 +49,8 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
         seen.Commit = core.CommitIndex;
     }
 
-    private void Begin(MemberProcess process, Seen seen)
+    /// <param name="lastBefore">The end of the log before the input that won the election.</param>
+    private void Begin(MemberProcess process, Seen seen, LogPosition lastBefore)
     {
         var core = process.Core;
         seen.LeadsSince = process.Ticks;
@@ -56,11 +59,12 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
             "election safety", () => $"{Name(process)} leads in term {core.Term}, as did {Name(_leaders[core.Term])}");
         SafetyViolation.Unless(core.LastPosition.Index >= ledger.LastBefore(core.Term), "leader completeness",
             () => $"{Name(process)} leads term {core.Term} with a log to {core.LastPosition}; {ledger.Count} are committed");
+        memberships.TermBegan(core.Term, lastBefore);
+        var (id, (_, current, previous)) = (process.Member.Id, memberships.At(lastBefore));
         // A voter whose removal or demotion is still uncommitted may lead: it may be the only one with that entry.
-        var id = process.Member.Id;
-        var before = memberships.Before(core.Membership) ?? core.PreviousMembership; // the entry may be only in its memory
-        SafetyViolation.Unless(core.Membership.IsVoter(id) || before.IsVoter(id),
-            "only voters lead", () => Name(process));
+        SafetyViolation.Unless(current.IsVoter(id) || previous.IsVoter(id), "only voters lead", () => Name(process));
+        SafetyViolation.Unless(MembershipChecker.Same(current, core.Membership), "a leader has the membership of its log",
+            () => $"{Name(process)} at {lastBefore}");
     }
 
     /// <summary>A leader must step down when the followers have committed the entries of a flush that hangs.</summary>
@@ -105,6 +109,7 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
     {
         public ulong Term { get; set; }
         public ulong Commit { get; set; }
+        public LogPosition? Last { get; set; }
         public long? LeadsSince { get; set; }
         public long? BehindSince { get; set; }
         public ulong LeadsInTerm { get; set; }

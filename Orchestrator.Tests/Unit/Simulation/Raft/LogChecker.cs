@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>Log invariants: log matching, and committed entries are never lost.</summary>
-internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker memberships, Terms terms)
+internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker changes, MembershipLog memberships, Terms terms)
 {
     private readonly Dictionary<LogPosition, Known> _known = [];
 
@@ -53,7 +53,7 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
         {
             _known.Add(entry.Position, new Known(entry, previous));
             terms.Appended(entry.Position);
-            memberships.Appended(process, previous, entry);
+            changes.Appended(process, previous, entry);
             return;
         }
         SafetyViolation.Unless(known.Entry.Kind == entry.Kind && known.Entry.Payload.Span.SequenceEqual(entry.Payload.Span)
@@ -85,13 +85,12 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
 
     /// <summary>
     /// Accepts a quorum of the leader's current or previous membership, because a change may come between the commit
-    /// and its observation here. Only the leader knows a membership that exists only in its memory.
+    /// and its observation here.
     /// </summary>
     private void RequireQuorumHolds(MemberProcess process, LogPosition position)
     {
-        var now = process.Core.Membership;
-        var before = memberships.Before(now) ?? process.Core.PreviousMembership;
-        SafetyViolation.Unless(QuorumHolds(now, position) || (before is not null && QuorumHolds(before, position)),
+        var (_, now, before) = memberships.At(process.Core.LastPosition);
+        SafetyViolation.Unless(QuorumHolds(now, position) || QuorumHolds(before, position),
             "a quorum has what is committed", () => $"{process.Member.Id} commits {position} in term {process.Core.Term}");
     }
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Raft;
 internal sealed class MembershipChecker(Membership first, Terms terms)
 {
     private readonly Dictionary<LogPosition, Change> _current = [];
-    private readonly List<Change> _changes = [new Change(default, first, null)];
+    private readonly List<Change> _changes = [new Change(default, first)];
 
     /// <summary>Called when an entry is seen for the first time.</summary>
     /// <param name="previous">Null if the preceding entry is unknown.</param>
@@ -15,7 +15,7 @@ internal sealed class MembershipChecker(Membership first, Terms terms)
         var current = Current(previous);
         if (entry.Kind == EntryKind.Membership)
         {
-            var next = new Change(entry.Position, MembershipCodec.Decode(entry.Payload.Span), current);
+            var next = new Change(entry.Position, MembershipCodec.Decode(entry.Payload.Span));
             _changes.Add(next);
             if (process.Leads && process.Core.Term == entry.Term && current is not null)
                 RequireAllowed(process, current, next);
@@ -24,10 +24,6 @@ internal sealed class MembershipChecker(Membership first, Terms terms)
         if (current is not null)
             _current[entry.Position] = current;
     }
-
-    /// <summary>The membership that this one replaced; null if there was none or it is unknown.</summary>
-    public Membership? Before(Membership membership) =>
-        _changes.FindLast(change => Same(change.Membership, membership))?.Previous?.Membership;
 
     /// <summary>The committed membership and all that may still be committed.</summary>
     public IEnumerable<Membership> Possible(Ledger ledger)
@@ -66,5 +62,5 @@ internal sealed class MembershipChecker(Membership first, Terms terms)
     private static HashSet<MemberId> Voters(Membership membership) =>
         [.. membership.Members.Where(member => member.IsVoter).Select(member => member.Id)];
 
-    private sealed record Change(LogPosition At, Membership Membership, Change? Previous);
+    private sealed record Change(LogPosition At, Membership Membership);
 }

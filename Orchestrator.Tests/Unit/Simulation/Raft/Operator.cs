@@ -105,6 +105,8 @@ internal sealed class Operator(World world)
         if (!process.Leads || !world.HasIntactQuorum(next))
             return;
         var result = process.Core.ChangeMembership(next);
+        if (result == ProposeResult.Accepted)
+            world.Checker.MembershipLog.Accepted(process.Core.LastPosition, next);
         world.Trace?.Add($"{process.Member.Id} is to change the membership to {Show(next)}: {result}");
     });
 

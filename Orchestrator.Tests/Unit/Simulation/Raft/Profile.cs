@@ -44,7 +44,7 @@ internal sealed record Profile
     public int MembershipChanges { get; private init; }
     public int Transfers { get; private init; }
 
-    public int MaxAppendEntries { get; init; }
+    public int MaxAppendEntries { get; private init; }
 
     /// <summary>How long the faults last.</summary>
     public int SafetyTicks { get; private init; }

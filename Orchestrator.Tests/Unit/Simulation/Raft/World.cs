@@ -21,9 +21,6 @@ internal sealed class World
         Time = time ?? new Timeline();
         Random = new Random(seed);
         Profile = Profile.Draw(Random);
-        // With one entry in each round, the retries of a cluster's users can arrive faster than the group commits.
-        if (users is not null)
-            Profile = Profile with { MaxAppendEntries = Math.Max(2, Profile.MaxAppendEntries) };
         Trace = isTraced ? new Trace(Time) : null;
         var founders = Enumerable.Range(1, size).Select(number => new MemberId((ulong)number)).ToArray();
         var first = new Membership

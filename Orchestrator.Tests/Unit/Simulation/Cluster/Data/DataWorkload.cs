@@ -65,6 +65,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     public bool HaveSaidAll()
     {
         Cluster.Usage.Set(Specs.Web, Specs.LoadOf(Specs.Web));
+        if (scenario.Api.IsWaiting)
+            return false;
         if (MissingSetup().Concat(Repairs()).FirstOrDefault() is { } request)
         {
             request();
@@ -117,7 +119,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     {
         if (MissingSetup().ToList() is [_, ..] requests)
         {
-            requests.ForEach(request => request());
+            if (!scenario.Api.IsWaiting)
+                requests.ForEach(request => request());
             SetUp();
             return;
         }

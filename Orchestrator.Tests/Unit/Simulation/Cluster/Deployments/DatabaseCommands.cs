@@ -11,6 +11,7 @@ internal sealed class DatabaseCommands(SimulatedCluster cluster, MigrationModel 
 {
     private static readonly CancellationToken None = CancellationToken.None;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CrashDelay = TimeSpan.FromSeconds(20);
 
     private readonly SimulatedApi _api = new(cluster);
     private readonly List<(long Time, DateTimeOffset At, string LineageId)> _backups = [];
@@ -34,7 +35,7 @@ internal sealed class DatabaseCommands(SimulatedCluster cluster, MigrationModel 
                 : [], None));
     }
 
-    /// <summary>Stops the database, resets its volume, and starts it again.</summary>
+    /// <summary>Stops the database, resets its volume, and starts it again. A crash then replaces the new task.</summary>
     public void Reset()
     {
         Scale(0);
@@ -54,11 +55,19 @@ internal sealed class DatabaseCommands(SimulatedCluster cluster, MigrationModel 
         if (attempts == 0 || ActiveCopy(cluster.Rules.State) is null)
         {
             Scale(1);
+            cluster.After(CrashDelay, Crash);
             return;
         }
         _api.Send("", "volume reset", manager => model.Commands.Marking(manager, () => new Command.Reset())
             .CommitAsync(state => new VolumeWrites(state, DataVolume, manager.Ids.Next(), manager.Time.GetUtcNow()).Reset(), None));
         Later(() => TryReset(attempts - 1));
+    }
+
+    private void Crash()
+    {
+        foreach (var host in cluster.IsHealed ? [] : cluster.Hosts)
+            foreach (var container in host.Runtime.Running.Where(one => one.Assignment.ServiceName == Database).ToArray())
+                host.Runtime.Exit(container, 1);
     }
 
     private void Scale(ulong replicas) => _api.Send("", $"service scale {Database}={replicas}", manager =>

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Networks;
-using Orchestrator.Control.Stacks;
-
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
 /// <summary>
@@ -41,23 +38,16 @@ public sealed class DeploymentSimulationTests
     }
 
     private static void Run(IEnumerable<int> seeds, List<string> effects) =>
-        SeedRuns.AssertPass(seeds, seed => ClusterSimulation.Failure(seed, cluster => SetUp(cluster, effects), hosts: 3));
+        SeedRuns.AssertPass(seeds, seed => ClusterSimulation.Failure(seed, cluster => SetUp(cluster, effects), DeploymentScenario.Hosts));
 
     private static void SetUp(SimulatedCluster cluster, ICollection<string> effects)
     {
-        (cluster.HasGateway, cluster.HasDefaultFaults) = (true, false);
-        cluster.TimeUntilHealing = TimeSpan.FromMinutes(10);
         var random = cluster.Random;
         var stack = new StackVersion(0)
         {
             IsMigrationJob = random.Next(2) == 0, IsBuilt = random.Next(2) == 0, MountsFiles = random.Next(2) == 0,
             RunsInEveryRelease = random.Next(6) == 0,
         };
-        var model = new MigrationModel(cluster, stack, effects);
-        cluster.Workload = new Pipelines(cluster, stack, model);
-        cluster.MoreControllers.AddRange([() => new NetworkController(), () => new DeploymentController()]);
-        var outcomes = new OutcomeChecker(cluster, model, effects);
-        cluster.ProposalObservers.Add(outcomes.Proposed);
-        cluster.Observers.AddRange([model.Committed, outcomes.Committed, new TrafficChecker(model.Commands, effects).Committed]);
+        DeploymentScenario.SetUp(cluster, stack, effects);
     }
 }

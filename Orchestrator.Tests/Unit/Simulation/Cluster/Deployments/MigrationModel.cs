@@ -124,7 +124,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 break;
             case Command.Reset:
                 _runs.Rewind(backupTime: null, after.Index);
-                cluster.Rules.ForgetData(Database);
+                cluster.Rules.OwnData.Reset(Database);
                 effects.Add("reset");
                 break;
         }

@@ -100,13 +100,24 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
             return;
         var isReady = (isSkipped || own.Count(task => task.Status.State == goal) >= (int)replicas)
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
-        // Such an image never recovers, but seems to if no manager hears of its exit.
-        var isUnreported = own.Exists(task => task.Status.State == TaskState.Running
-            && (cluster.Hosts[0].Clock.Steady - task.RunningSince > ReportingTime || cluster.Rules.ElectedAt > task.RunningSince));
-        var hasCrashed = !isSkipped && !isUnreported && Images.Is(ImageOf(spec), Images.Fails)
+        // Such an image never recovers.
+        var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails)
             && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec)
                 && task.Meta.UpdatedAt > revision.Deployment!.StartedAt); // not in an earlier attempt
-        SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
+        var excuse = hasCrashed ? ExcuseForCrash(own.FindAll(task => task.Status.State == TaskState.Running)) : null;
+        SafetyViolation.Unless(
+            isReady && (!hasCrashed || excuse is not null), Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
+        if (excuse is not null)
+            effects.Add(excuse);
+    }
+
+    /// <summary>A failing image seems to recover if no manager hears of its next exit.</summary>
+    /// <returns>null if the leader must have heard of it</returns>
+    private string? ExcuseForCrash(List<ServiceTask> running)
+    {
+        if (running.Exists(task => cluster.Rules.ElectedAt > task.RunningSince))
+            return KnownIssues.CrashBeforeElection;
+        return running.Exists(task => cluster.Hosts[0].Clock.Steady - task.RunningSince > ReportingTime) ? "crash reported late" : null;
     }
 
     /// <summary>The stack's state before the rollback is the revision that precedes it.</summary>

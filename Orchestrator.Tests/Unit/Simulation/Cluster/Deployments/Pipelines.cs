@@ -26,11 +26,14 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
     private bool _hasGoneBack;
     private StackVersion? _final;
 
+    /// <summary>The test sends the commands and injects the faults.</summary>
+    public bool IsScripted { get; set; }
+
     private StateSnapshot State => cluster.Rules.State.In("");
 
     public void Begin()
     {
-        if (OneIn(4))
+        if (!IsScripted && OneIn(4))
             cluster.World.Faults.Begin();
         else
             cluster.World.Heal();
@@ -41,7 +44,8 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
             new Secret { Id = new(Password), Name = Password, Data = "first"u8.ToArray() },
             .. cluster.Hosts.Select(host => NodeChanges.Joined(host.Id, NodeRole.Worker, new() { Hostname = host.Id.Value }, now)),
         ]);
-        Continue();
+        if (!IsScripted)
+            Continue();
     }
 
     /// <summary>Whatever has happened, one deployment of a working version succeeds.</summary>
@@ -51,7 +55,8 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         var newest = new StackRevisions(State, Stack).Newest;
         if (newest?.Services.All(one => one.Spec.Template.Container.Image == _final.ImageOf(one.Spec.Name)) == true)
             return newest.Deployment!.State == DeploymentState.Succeeded;
-        Deploy(_final);
+        if (!_api.IsWaiting)
+            Deploy(_final);
         return false;
     }
 
@@ -99,16 +104,17 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         };
     }
 
-    /// <summary>The same source, perhaps with another setting or project file.</summary>
+    /// <summary>The same source, perhaps with another setting, project file or allow-list.</summary>
     private StackVersion Edited() => cluster.Random.Next(4) switch
     {
         0 => _last with { Setting = cluster.Random.Next(3) },
         1 when _last.MountsFiles => _last with { Files = cluster.Random.Next(3) },
+        2 when OneIn(2) => _last with { HasAllowList = !_last.HasAllowList },
         _ => _last,
     };
 
     /// <summary>As <c>stack deploy --prune</c> and its route do.</summary>
-    private void Deploy(StackVersion version, bool builds = true)
+    public void Deploy(StackVersion version, bool builds = true)
     {
         _deployed.Add(_last = version);
         var keepsImages = version.IsBuilt && !builds;
@@ -177,15 +183,15 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         }, tags: null, None);
     });
 
-    private void UpdateDirectly()
-    {
-        var (name, image) = (Any(Worker, _last.Site), $"{Any(Images.Good, Images.Good, Images.Fails)}:direct{cluster.Time.Now}");
+    private void UpdateDirectly() =>
+        UpdateDirectly(Any(Worker, _last.Site), $"{Any(Images.Good, Images.Good, Images.Fails)}:direct{cluster.Time.Now}");
+
+    public void UpdateDirectly(string name, string image) =>
         _api.Send("", $"service update --image {image} {name}", manager => manager.State.ServiceNamed(name) is { } old
             ? ServiceWrites.UpdateAsync(
                 model.Commands.Marking(manager, () => new Command.UpdateDirectly()), new(name, old.Meta.Version),
                 With(old.Spec, container => container with { Image = image }), _ => "", None)
             : Task.CompletedTask);
-    }
 
     private void Rotate()
     {

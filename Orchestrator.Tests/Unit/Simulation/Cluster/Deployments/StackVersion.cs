@@ -28,6 +28,8 @@ internal sealed record StackVersion(int Number)
 
     public string Path { get; init; } = "";
 
+    public bool HasDomain { get; init; } = true;
+
     public bool HasAllowList { get; init; } = true;
 
     public bool HasCache { get; init; }
@@ -80,8 +82,9 @@ internal sealed record StackVersion(int Number)
             Template = migration.Template with { Restart = new() { Condition = RestartCondition.None } },
         };
         var site = With(Spec(Site, replicas: 2, $"PORT={Port}"), container => container with { Secrets = secrets });
-        var labels = site.Labels.Add(ServiceOptions.DependsOn.Label, $"{Migration}:completed").Add(ServiceOptions.Pull.Label, "never")
-            .Add(GatewayOptions.Domains.Label, $"{Host}={Port}{(Path.Length > 0 ? $",{Host}{Path}={Port}" : "")}");
+        var labels = site.Labels.Add(ServiceOptions.DependsOn.Label, $"{Migration}:completed").Add(ServiceOptions.Pull.Label, "never");
+        if (HasDomain)
+            labels = labels.Add(GatewayOptions.Domains.Label, $"{Host}={Port}{(Path.Length > 0 ? $",{Host}{Path}={Port}" : "")}");
         yield return site with { Labels = HasAllowList ? labels.Add(GatewayOptions.AllowedClients.Label, "10.0.0.0/8") : labels };
         yield return Spec(Worker, replicas: 1);
         if (HasCache)

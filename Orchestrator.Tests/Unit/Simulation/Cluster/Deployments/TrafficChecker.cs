@@ -13,8 +13,8 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
     /// <summary>The service that receives the requests for the site, while it has a ready task.</summary>
     private ServiceId? _server;
 
-    /// <summary>The versions that a user has requested without an allow-list, even if they had one before.</summary>
-    private readonly HashSet<(ServiceId, Inputs)> _opened = [];
+    /// <summary>By version: whether the last command that stored it with a domain gave it an allow-list.</summary>
+    private readonly Dictionary<(ServiceId, Inputs), bool> _hasAllowList = [];
 
     /// <summary>The templates that have inherited their port from one that had no routes. No label states that port.</summary>
     private readonly HashSet<(ServiceId, ulong Template)> _inherited = [];
@@ -27,10 +27,9 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
                 && Container.PortOf(old.Spec.Template) == Container.PortOf(service.Spec.Template))
                 _inherited.Add((service.Id, service.TemplateRevision));
         if (commands.Between(before, state) is not null)
-            _opened.UnionWith(
-                from service in state.Services.Values
-                where GatewayOptions.Domains.IsSet(service.Spec) && !GatewayOptions.AllowedClients.IsSet(service.Spec)
-                select (service.Id, Inputs.Of(service.Spec)));
+            foreach (var service in state.Services.Values)
+                if (service.Revision != before.Service(service.Id)?.Revision && GatewayOptions.Domains.IsSet(service.Spec))
+                    _hasAllowList[(service.Id, Inputs.Of(service.Spec))] = GatewayOptions.AllowedClients.IsSet(service.Spec);
         var sites = (
             from service in state.Services.Values
             let routes = ServiceRoutes.Of(state, service.Id, before: null)
@@ -38,7 +37,10 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
             select (Service: service, Http: routes.Service!.Http!, Serving: routes.Tasks.Values.Where(task => task.IsReady).ToList())).ToList();
         foreach (var (service, http, serving) in sites)
             foreach (var task in serving)
-                CheckTask(state, service, http, task);
+            {
+                CheckPorts(state, http, task);
+                CheckAllowList(state, service, http, state.Task(task.Id)!);
+            }
         var owners = sites.FindAll(site => site.Http.Routes.Any(route => route.Path.Length == 0));
         SafetyViolation.Unless(owners.Count <= 1, Rule, () => "two services have the route");
         ServiceId? server = owners is [{ Serving.Count: > 0 } owner] ? owner.Service.Id : null;
@@ -56,24 +58,35 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
     private static bool IsUp(StateSnapshot state, ServiceTask task) => task.Status is { State: TaskState.Running, Error: "" }
         && state.Node(task.NodeId!.Value)!.IsReady && (task.Desired <= TaskState.Complete || state.Service(task.ServiceId) is null);
 
-    private void CheckTask(StateSnapshot state, Service service, HttpService http, RoutedTask routed)
+    private void CheckPorts(StateSnapshot state, HttpService http, RoutedTask routed)
     {
         var task = state.Task(routed.Id)!;
-        var spec = state.SpecOf(task);
-        // A site that has lost its routes may still get a new template, and no label states the port of that one.
-        foreach (var route in GatewayOptions.Domains.IsSet(spec) && !_inherited.Contains((service.Id, task.Revision)) ? http.Routes : [])
+        foreach (var route in http.Routes)
         {
             var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path));
-            if (target is not null)
-                effects.Add("old port kept");
             var port = target?.Port ?? route.Port;
-            SafetyViolation.Unless(
-                port == Container.PortOf(spec.Template), Rule, () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}");
+            if (port != Container.PortOf(state.SpecOf(task).Template))
+            {
+                // A site that has lost its routes may still get a new template, and no label states the port of that one.
+                SafetyViolation.Unless(
+                    !StatesPort(state, task.ServiceId, task.Revision), Rule,
+                    () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}");
+                effects.Add(GatewayOptions.Domains.IsSet(state.SpecOf(task))
+                    ? KnownIssues.InheritedPort
+                    : KnownIssues.PortOfVersionWithoutDomain);
+            }
+            else if (target is not null)
+                effects.Add("old port kept");
         }
-        if (!GatewayOptions.AllowedClients.IsSet(spec) || GatewayOptions.AllowedClients.IsSet(service.Spec)
-            || _opened.Contains((service.Id, Inputs.Of(spec))))
+    }
+
+    private void CheckAllowList(StateSnapshot state, Service service, HttpService http, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        if (!_hasAllowList.GetValueOrDefault((service.Id, Inputs.Of(spec)), GatewayOptions.AllowedClients.IsSet(spec)))
             return;
-        effects.Add("rule held");
+        if (!GatewayOptions.AllowedClients.IsSet(service.Spec))
+            effects.Add("rule held");
         SafetyViolation.Unless(
             !http.Gateway.AllowedClients.IsEmpty, Rule, () => $"{task.Id} serves without its allow-list");
     }
