@@ -46,7 +46,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     public void Dispose() => _root.Dispose();
 
     [Test]
-    public async Task Files_are_restored_with_their_modes_and_retention_spans_the_paths_of_one_volume()
+    public async Task Files_are_restored_with_their_modes_and_a_prune_removes_only_the_listed_snapshots_and_precopies()
     {
         File.SetUnixFileMode(DataOf("data"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         File.CreateSymbolicLink($"{DataOf("data")}/link", "file");
@@ -62,7 +62,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
 
         var foreign = await MustAsync(BackUpLive, _request with { Tags = [ResticSnapshot.Tag, "cluster=2"] });
         var moved = await MustAsync(BackUpLive, _request with { Volume = Volume("copy") });
-        await MustAsync(Prune, _request with { Retention = new() { Last = 1 } });
+        await MustAsync(Prune, _request with { Forget = [saved.Snapshot] });
         Assert.That(SnapshotIds(), Is.EquivalentTo([foreign.Snapshot[..8], moved.Snapshot[..8]]));
         Assert.That((await MustAsync(ResticOperation.List, _request with { Snapshot = foreign.Snapshot })).Snapshots, Has.Length.EqualTo(1));
         await MustAsync(Prune, _request with { Forget = [moved.Snapshot] });
@@ -155,6 +155,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     public async Task The_lock_of_a_killed_process_is_removed()
     {
         await MustAsync(Prepare);
+        var expired = await MustAsync(BackUpStopped);
         var endless = RunAsync(BackUpStream, exchange: new(this, TimeProvider.System)
         {
             Input = (_, ct) => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct),
@@ -163,7 +164,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         Programs.Kill(Programs.With("--stdin-filename=dump").Single(IsOurs));
         Assert.That((await endless).Error, Is.Not.Empty);
 
-        var prune = _request with { Retention = new() { Last = 1 } };
+        var prune = _request with { Forget = [expired.Snapshot] };
         Assert.That((await RunAsync(Prune, prune)).IsLocked);
         await MustAsync(Prune, prune);
     }

@@ -114,7 +114,7 @@ internal sealed class BackupApiTests
         var node = _host.State.Node(FakeNode.Id)!;
         await _host.ApplyAsync(Change.Update(node with
         {
-            Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers },
+            Description = node.Description with { Capabilities = AgentCapabilities.Volumes },
         }));
         Expect(200, await _deployer.PostAsync(Data, Policy()));
 

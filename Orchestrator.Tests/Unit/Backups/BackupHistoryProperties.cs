@@ -121,7 +121,7 @@ internal sealed class BackupHistoryProperties
 
         private BackupRig NewCluster(BackupRig? original)
         {
-            var cluster = new BackupRig("data") { Snapshots = _repository }.Upgrade();
+            var cluster = new BackupRig("data") { Snapshots = _repository };
             cluster.SetPolicy("data", consistency: consistency);
             cluster.ChangeSettings(settings => settings with { Retention = new() { Daily = 3, Weekly = 2 } });
             cluster.Write("unrestored");

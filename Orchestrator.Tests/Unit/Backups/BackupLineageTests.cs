@@ -97,18 +97,6 @@ internal sealed class BackupLineageTests
         Assert.That(_rig.Data, Is.EqualTo("orders"));
     }
 
-    [Test]
-    public void An_older_agent_deletes_no_snapshot()
-    {
-        _rig.SetAbilities(default);
-        SaveOrders();
-        _rig.BackUp("data");
-        _rig.Reset("data");
-        _rig.BackUp("data");
-        Assert.That(_rig.BackUp("data").Warning, Does.Contain("is upgraded"));
-        Assert.That(_rig.Saved("data"), Is.EqualTo("orders orders empty empty"));
-    }
-
     [TestCase(2, 0, 0, 0, "df")]
     [TestCase(0, 3, 0, 0, "bcf")]
     [TestCase(0, 0, 3, 0, "cf")]

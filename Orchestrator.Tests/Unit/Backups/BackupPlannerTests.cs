@@ -1,7 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -23,7 +22,7 @@ internal sealed class BackupPlannerTests
         Snapshot = Snapshot, Snapshots = [new() { Id = Snapshot, Tags = ["kind=stop"] }],
     };
 
-    private readonly VolumeCluster _cluster = new(Formats.Pods);
+    private readonly VolumeCluster _cluster = new();
     private ServiceId _db;
 
     private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(1, 40, 1000));
@@ -35,15 +34,7 @@ internal sealed class BackupPlannerTests
     private BackupRun[] Runs => [.. State.All(StoredKinds.BackupRuns).Values.OrderBy(run => run.Meta.CreatedAt)];
 
     [SetUp]
-    public void CreateDatabase()
-    {
-        foreach (var name in State.Nodes.Keys)
-            _cluster.Plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers },
-            });
-        _db = _cluster.CreateOnA("db", VolumeCluster.Named("data"));
-    }
+    public void CreateDatabase() => _db = _cluster.CreateOnA("db", VolumeCluster.Named("data"));
 
     [Test]
     public void A_backup_stops_the_task_only_while_the_snapshot_is_saved()
@@ -261,7 +252,7 @@ internal sealed class BackupPlannerTests
         var copy = State.Volumes.Values.Single(one => one.IsActive);
         Assert.That(copy.IsIncomplete, Is.False);
         if (Runs.Any(run => run.Phase == BackupPhase.Saving))
-            Assert.That(VolumeLocks.UsersOf(State, copy), Is.Empty);
+            Assert.That(VolumeLocks.UsersOf(State, copy).Where(task => !Suspensions.IsStopped(task)), Is.Empty);
         Assert.That(_cluster.Plane.Wanted(_db).Select(task => task.NodeId), Is.All.Null.Or.EqualTo(copy.NodeId));
     }
 

@@ -1,8 +1,6 @@
-using Orchestrator.Control;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -16,14 +14,11 @@ internal sealed class BackupRig
     private readonly Dictionary<string, string> _data = [];
 
     /// <summary>Service db runs on node a, and mounts the volumes.</summary>
-    public BackupRig(params string[] volumes)
-    {
-        SetAbilities(AgentCapabilities.DataSafety);
+    public BackupRig(params string[] volumes) =>
         Db = Cluster.CreateOnA("db", VolumeCluster.Named(volumes[0]),
             spec => VolumeCluster.Mounting(spec, [.. volumes.Select(VolumeCluster.Named)]));
-    }
 
-    public VolumeCluster Cluster { get; } = new(Formats.DataSafety);
+    public VolumeCluster Cluster { get; } = new();
 
     public ServiceId Db { get; }
 
@@ -53,23 +48,6 @@ internal sealed class BackupRig
     private DateTimeOffset Now => Cluster.Plane.Now;
 
     public string Saved(string volume) => string.Join(' ', Snapshots.Where(one => one.Host == $"default/{volume}").Select(one => one.Data));
-
-    public void SetAbilities(AgentCapabilities more)
-    {
-        foreach (var name in State.Nodes.Keys)
-            Cluster.Plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers | more },
-            });
-    }
-
-    /// <summary>By default to the current version.</summary>
-    public BackupRig Upgrade(int format = Transaction.CurrentFormat)
-    {
-        Cluster.Plane.Propose(new Transaction { Format = format });
-        SetAbilities(AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores);
-        return this;
-    }
 
     public void ChangeSettings(Func<BackupSettings, BackupSettings> change) => Cluster.Plane.Apply(
         [.. new BackupCatalog(State).Policies.Select(policy => Change.Update(policy with { Settings = change(policy.Settings) }))]);
@@ -117,7 +95,7 @@ internal sealed class BackupRig
 
     /// <summary>The restore of a dump, as the API would plan it.</summary>
     public BackupRun PlanLoad(string volume = "data") =>
-        new RestorePlanner(State, "", volume, new(false, false, true, null, _ => null!, (_, _) => { })).Place(new BackupRun
+        new RestorePlanner(State, "", volume, new(false, false, true, null, _ => null!)).Place(new BackupRun
         {
             Id = Cluster.Plane.Ids.Next(), Meta = ObjectMeta.New(Now), PhaseStartedAt = Now, Volume = volume, Source = volume,
             Settings = new()
@@ -151,27 +129,12 @@ internal sealed class BackupRig
             Assert.That(steps, Is.LessThan(100));
             Assert.That(Cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Rejection, Is.Null);
             Observe();
-            SuspendAndResume();
             Cluster.Run(rounds: 5);
         }
         return State.All(StoredKinds.BackupRuns)[id];
     }
 
     private int NextNumber() => Snapshots.Select(one => Convert.ToInt32(one.Snapshot.Id[..8], 16)).DefaultIfEmpty().Max() + 1;
-
-    private void SuspendAndResume()
-    {
-        var controller = new SuspensionController();
-        foreach (var node in State.Nodes.Keys)
-            foreach (var part in controller.Decide(new ReconcileContext(State, Now, Cluster.Plane.Ids), node).Parts)
-                Cluster.Plane.Apply([.. part.Changes]);
-        foreach (var task in State.Tasks.Values.Where(task => task.Status.State == TaskState.Running))
-        {
-            var reported = task.Suspension is { } wanted ? new SuspensionStatus { Number = wanted.Number, Phase = SuspensionPhase.Stopped } : null;
-            if (reported != task.Status.Suspension)
-                Cluster.Plane.Apply(Change.Update(task with { Status = task.Status with { Suspension = reported } }));
-        }
-    }
 
     private ImmutableArray<Change> Next()
     {

@@ -1,8 +1,6 @@
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
 using Orchestrator.Tests.Unit.Volumes;
@@ -207,20 +205,6 @@ internal sealed class DeclaredPolicyTests
         await _cluster.Host.CompleteDeploymentsAsync();
         Assert.That(Policies, Is.Empty);
         Assert.That(_cluster.Service(prefix + "db").Revision, Is.EqualTo(1));
-    }
-
-    [Test]
-    public async Task Older_managers_refuse_the_new_settings()
-    {
-        await using var mixed = await CommandCluster.StartAsync(Formats.DataSafety - 1);
-        var outcome = await mixed.RunAsync("stack deploy -d --resolve-image never shop", Compose(Basic));
-        Assert.That(outcome.Error, Does.Contain("backup policies in stacks"));
-        Assert.That(mixed.Cluster.State.Services, Is.Empty);
-
-        await using var old = await FakeDaemon.StartAsync();
-        old.On("GET /swarmnet/v1/volume-backups/data", "{}");
-        Assert.That((await CliRun.RunAsync(old, "volume", "backup", "--members", "one", "data")).Error,
-            Does.Contain("requires version 0.4"));
     }
 
     private static string Compose(string? policy, string password = "first") => $$"""

@@ -90,7 +90,7 @@ internal sealed class EmptiedVolumeTests
     [Test]
     public void A_volume_of_a_set_that_was_initialized_again_needs_a_choice()
     {
-        var rig = Saved(keepLast: 1, "data", "wal").Upgrade();
+        var rig = Saved(keepLast: 1, "data", "wal");
         rig.FilesCreatedAt = rig.Cluster.Plane.Now;
         rig.Write("x");
         Assert.That(rig.BackUp("data"), Has.Property("Error").Empty.And.Property("Warning").Contains("--accept data"));

@@ -40,6 +40,17 @@ internal sealed class ReplicaDumpTests
     }
 
     [Test]
+    public void An_outdated_node_neither_dumps_nor_loses_its_local_repository_to_another_node()
+    {
+        BackUp("one");
+        _rig.Cluster.SetVersion("a", "0.5.0");
+        Assert.That(BackUp("two").Error, Does.StartWith("node a runs swarmnet 0.5.0"));
+        _rig.ChangeSettings(settings => settings with { Repository = settings.Repository with { Location = "s3:https://s3.test/b" } });
+        Assert.That(BackUp("three").Replica!.Volume, Is.EqualTo("data-2"));
+        Assert.That(_rig.Saved(Template), Is.EqualTo("one three"));
+    }
+
+    [Test]
     public void The_schedule_queues_one_run() => Assert.That(
         BackupScheduler.Decide(_rig.State, _rig.Cluster.Plane.Now, _rig.Cluster.Plane.Ids.Next)
             .SelectMany(changes => changes).Select(change => change.Value).OfType<BackupRun>().Single().Volume,

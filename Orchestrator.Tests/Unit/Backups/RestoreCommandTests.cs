@@ -39,20 +39,6 @@ internal sealed class RestoreCommandTests
             warns ? Does.Match("will wait.*cannot take task db.1.*5432") : Does.Not.Contain("will wait"));
     }
 
-    [Test]
-    public async Task A_stale_copy_that_an_older_node_would_still_mount_gets_a_warning(
-        [Values("restore -d data", "move -d data c")] string command, [Values] bool isOld)
-    {
-        if (isOld)
-            _shop.Cluster.Plane.ChangeNode("b", node => node with
-            {
-                Description =
-                    node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.DataSafety },
-            });
-        Assert.That(await _shop.SucceedAsync($"volume {command}"),
-            isOld ? Does.Match("node b .*docker run -v data") : Does.Not.Contain("docker run"));
-    }
-
     [TestCase("data", "data, wal")]
     [TestCase("--from data wal", "wal")]
     public async Task The_audit_entry_names_every_volume_that_the_restore_may_replace(string arguments, string target)

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Backups;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class SafeRestoreTests
 {
-    private readonly BackupRig _rig = new BackupRig("data").Upgrade();
+    private readonly BackupRig _rig = new BackupRig("data");
 
     private string[] Problems => [.. BackupProblems.Of(_rig.State, _rig.Cluster.Plane.Now).Select(one => one.Id)];
 
@@ -50,7 +50,7 @@ internal sealed class SafeRestoreTests
     [Test]
     public void The_undo_of_a_set_names_each_of_its_volumes()
     {
-        var rig = new BackupRig("data", "wal").Upgrade();
+        var rig = new BackupRig("data", "wal");
         rig.SetPolicy("data");
         rig.SetPolicy("wal");
         rig.Write("rows");
@@ -126,7 +126,10 @@ internal sealed class SafeRestoreTests
     [TestCase(false, "is not saved first")]
     public void A_restore_in_place_is_announced_when_it_is_requested(bool hasDumpCommand, string announced)
     {
-        _rig.SetAbilities(AgentCapabilities.DataSafety); // a node of version 0.4 cannot copy a volume
+        _rig.Cluster.Report("a", inventory => inventory with // a volume with driver options is not copied
+        {
+            Volumes = [.. inventory.Volumes.Select(volume => volume with { Fingerprint = 1 })],
+        });
         if (!hasDumpCommand)
             _rig.ChangeSettings(settings => settings with { Consistency = BackupConsistency.Stop, Command = [] });
         var run = _rig.PlanLoad();

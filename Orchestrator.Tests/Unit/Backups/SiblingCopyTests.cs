@@ -1,7 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -16,7 +15,6 @@ internal sealed class SiblingCopyTests
         DriverOptions,
         OtherService,
         StoppedService,
-        OlderManager,
     }
 
     private BackupRig _rig = null!;
@@ -80,7 +78,6 @@ internal sealed class SiblingCopyTests
     [TestCase(Obstacle.DriverOptions, "wal (it is not a local volume")]
     [TestCase(Obstacle.OtherService, "wal (other tasks")]
     [TestCase(Obstacle.StoppedService, "wal (other tasks")]
-    [TestCase(Obstacle.OlderManager, "wal (a manager runs a version before 0.6")]
     public void A_mount_that_cannot_be_copied_is_announced_and_does_not_prevent_staging(Obstacle obstacle, string announced)
     {
         Begin(obstacle);
@@ -196,17 +193,10 @@ internal sealed class SiblingCopyTests
         Assert.That(targets, Is.Not.Empty.And.All.EqualTo("data"));
     }
 
-    [Test]
-    public void A_run_with_copied_siblings_needs_the_format_of_version_0_6()
-    {
-        Begin("wal");
-        Assert.That(FormatRules.Of(Transaction.Of(Change.Create(_rig.PlanLoad()))), Is.EqualTo(Formats.Version06));
-    }
-
     /// <summary>The dump of volume data has "yesterday", and all volumes have "today".</summary>
-    private void Begin(string other, int format = Transaction.CurrentFormat)
+    private void Begin(string other)
     {
-        _rig = new BackupRig("data", other).Upgrade(format);
+        _rig = new BackupRig("data", other);
         _rig.SetPolicy("data", consistency: BackupConsistency.Command);
         _rig.Write("yesterday");
         _rig.BackUp("data");
@@ -215,7 +205,7 @@ internal sealed class SiblingCopyTests
 
     private void Begin(Obstacle obstacle)
     {
-        Begin("wal", obstacle == Obstacle.OlderManager ? Formats.Version05 : Transaction.CurrentFormat);
+        Begin("wal");
         if (obstacle == Obstacle.BindMount)
             _rig.Cluster.Update(_rig.Db, spec => VolumeCluster.Mounting(
                 spec, VolumeCluster.Named("data"), new Mount { Type = MountType.Bind, Source = "/srv/wal", Target = "/wal" }));

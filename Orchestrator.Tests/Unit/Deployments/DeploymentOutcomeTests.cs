@@ -11,8 +11,7 @@ using Orchestrator.Tests.Unit.Volumes;
 namespace Orchestrator.Tests.Unit.Deployments;
 
 /// <summary>Detached commands against the real API, and the leader's decisions with agents that a test scripts.</summary>
-[TestFixture(Formats.Version05, Category = "Slow"), TestFixture(Formats.Version06)]
-public sealed class DeploymentOutcomeTests(int format)
+public sealed class DeploymentOutcomeTests
 {
     private const string AfterMigration = "depends_on: {migrate: {condition: service_completed_successfully}}";
 
@@ -32,7 +31,7 @@ public sealed class DeploymentOutcomeTests(int format)
     [SetUp]
     public async Task StartAsync()
     {
-        _commands = await CommandCluster.StartAsync(format);
+        _commands = await CommandCluster.StartAsync();
         (_commands.RunsTasks, _crashing, _starting, _completing, _slowToStop) = (false, [], [], [], null);
     }
 
@@ -609,8 +608,7 @@ public sealed class DeploymentOutcomeTests(int format)
         await _commands.SucceedAsync("secret update key /srv/shop/compose.yaml", "two");
         Run(30);
 
-        var isRepeated = !isRolledBack && format >= Formats.Version06; // an older leader keeps no records
-        Assert.That(State.TasksOf(_commands.IdOf("migrate")).Keys.Except(runs).Count(), Is.EqualTo(isRepeated ? 1 : 0));
+        Assert.That(State.TasksOf(_commands.IdOf("migrate")).Keys.Except(runs).Count(), Is.EqualTo(isRolledBack ? 0 : 1));
         Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
     }
 

@@ -1,7 +1,6 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Support.CommandLine;
@@ -42,17 +41,16 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
     public IEnumerable<string> Problems =>
         new ServiceProblems(Plane.State, Plane.Now).All().Concat(RolloutProblems.Of(Plane.State, Plane.Now)).Select(problem => problem.Id);
 
-    public static async Task<OneShotRig> StartAsync(int format = Formats.Version06)
+    public static async Task<OneShotRig> StartAsync()
     {
-        var backups = new BackupRig("other").Upgrade(format);
+        var backups = new BackupRig("other");
         var commands = await CommandCluster.StartAsync(backups.Cluster);
         commands.RunsTasks = false;
         return new(backups, commands);
     }
 
     /// <summary>From now on, deployments and rollbacks exceed one log entry, and are sent step by step.</summary>
-    public void RefuseBatches() => commands.IsTooLarge = transaction =>
-        transaction.Changes.Any(change => change.Value is Service) && transaction.Changes.Any(change => change.Value is StackRevision);
+    public void RefuseBatches() => commands.IsTooLarge = StepwiseDeployments.IsBatch;
 
     /// <summary>Runs the command, and then the cluster.</summary>
     public async Task<CliOutcome> RunAsync(string line, string file = "")
@@ -71,6 +69,15 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
     }
 
     public Task<string> DeployAsync(string file) => SucceedAsync("stack deploy -d --prune --resolve-image never shop", file);
+
+    /// <summary>As version 0.5 did: the migration keeps its newer spec.</summary>
+    public async Task RollBackOnlySiteAsync(ulong revision)
+    {
+        string[] steps = [$"begin?rollback={revision}", $"restore?to={revision}&kind=service&name=shop_web", $"finish?rollback={revision}"];
+        foreach (var step in steps)
+            Assert.That((await commands.Host.PostAsync($"/swarmnet/v1/stacks/shop/{step}", "")).Status, Is.EqualTo(200));
+        Run();
+    }
 
     /// <summary>A deploy webhook of the service.</summary>
     public async Task<Contracts.ServiceHookAnswerDto> CallWebhookAsync(string service, string tag)

@@ -4,7 +4,6 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Deployments;
 
@@ -20,7 +19,11 @@ public sealed class OneShotRunTests(string mode)
     private OneShotRig _rig = null!;
 
     [SetUp]
-    public Task StartAsync() => StartAsync(Formats.Version06);
+    public async Task StartAsync()
+    {
+        _rig = await OneShotRig.StartAsync();
+        await _rig.SucceedAsync("secret create key /srv/shop/compose.yaml", "one");
+    }
 
     [TearDown]
     public async Task StopAsync() => await _rig.DisposeAsync();
@@ -448,14 +451,11 @@ public sealed class OneShotRunTests(string mode)
     [Test]
     public async Task A_run_from_before_the_upgrade_counts_and_its_rollback_too([Values] bool isRolledBack)
     {
-        await _rig.DisposeAsync();
-        await StartAsync(Formats.Version05);
         await _rig.DeployAsync(Built(1));
         await _rig.DeployAsync(Built(2));
         if (isRolledBack)
-            await _rig.SucceedAsync(RollBack);
-        Assert.That(_rig.Migration.OneShot, Is.Null);
-        _rig.Plane.Propose(new Transaction { Format = Formats.Version06 });
+            await _rig.RollBackOnlySiteAsync(1);
+        _rig.Plane.Apply(Change.Update(_rig.Migration with { OneShot = null })); // version 0.5 stored no runs
         await (isRolledBack ? _rig.SucceedAsync(Rotate, "two") : _rig.DeployAsync(Built(2)));
         await _rig.DeployAsync(Kept());
         Assert.That(_rig.Runs, Is.EqualTo("1 2"));
@@ -501,12 +501,6 @@ public sealed class OneShotRunTests(string mode)
         _rig.Plane.Apply(Change.Update(_rig.Migration with { OneShot = new() { Runs = [waiting] } }));
         await _rig.SucceedAsync(Rotate, "two");
         Assert.That(_rig.Migration.OneShot!.Runs.Single().Files, Is.EqualTo(waiting.Files));
-    }
-
-    private async Task StartAsync(int format)
-    {
-        _rig = await OneShotRig.StartAsync(format);
-        await _rig.SucceedAsync("secret create key /srv/shop/compose.yaml", "one");
     }
 
     private Task<string> DeployAsync(int version, string variable = "old", string labels = "") => _rig.DeployAsync(File(version, variable, labels));

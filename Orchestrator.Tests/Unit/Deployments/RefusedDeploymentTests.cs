@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Builders;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
@@ -63,15 +62,6 @@ public sealed class RefusedDeploymentTests
         await RefuseAsync(rig, deploy, preview,
             valid + InNamespace("red", Deployment("db") + Object("ResourceQuota", "q", "spec: { hard: { limits.memory: 1Gi } }")), "memory limit");
         await rig.OkAsync(deploy, valid + InNamespace("red", Deployment("db")));
-    }
-
-    [Test]
-    public async Task A_log_format_that_an_older_manager_lacks_changes_nothing()
-    {
-        await using var host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await host.Proposer.ProposeAsync(new Transaction { Format = Formats.Teams }, CancellationToken.None);
-        await host.CreateNamespaceAsync("blue");
-        await RefuseAsync(new(host), Deploy, Diff, Deployment("web") + ServiceFor("web"), "service names are not available yet");
     }
 
     private static async Task RefuseAsync(DeploymentRig rig, string deploy, string preview, string file, string message)

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Images;
@@ -17,7 +15,6 @@ public sealed class PeerImageTests
     [Test]
     public void A_node_stays_a_source_while_its_service_has_no_replicas()
     {
-        _plane.Propose(new Transaction { Format = Formats.DataSafety });
         AddNode("a");
         var web = _plane.AddService("web", 1, spec => WithImage(spec));
         _plane.Converge();
@@ -45,13 +42,13 @@ public sealed class PeerImageTests
     }
 
     [Test]
-    public void An_older_node_or_another_platform_is_no_source([Values] bool isOlder)
+    public void An_outdated_node_or_another_platform_is_no_source([Values] bool isOutdated)
     {
         var web = StartOnAThenAssignToB();
         _plane.ChangeNode("a", node => node with
         {
-            Description = isOlder
-                ? node.Description with { EngineLabels = node.Description.EngineLabels.Remove(PeerImage.SupportLabel) }
+            Description = isOutdated
+                ? node.Description with { DaemonVersion = "0.5.0" }
                 : node.Description with { Platform = new() { Os = "linux", Architecture = "aarch64" } },
         });
         Assert.That(Sources(web), Is.Empty);

@@ -91,13 +91,14 @@ public sealed class PushedImageTests
     }
 
     [Test]
-    public void Older_and_process_nodes_get_neither_pushed_images_nor_their_tasks()
+    public void Outdated_and_process_nodes_get_no_pushed_images()
     {
-        var older = _plane.AddNode("a", node => node with { Description = node.Description with { Runtime = "docker" } });
+        var outdated = _plane.AddNode("a", node => node with { Description = node.Description with { Runtime = "docker", DaemonVersion = "0.5.0" } });
         var process = _plane.AddNode("b", node => node with { Description = node.Description with { Runtime = "process" } });
-        Assert.That(ImageCatalog.SkipReason(older), Is.EqualTo("the node runs an older version of swarmnet"));
+        Assert.That(ImageCatalog.SkipReason(outdated), Is.EqualTo($"the node {outdated.OutdatedReason}"));
+        Assert.That(ImageCatalog.CanSend(outdated), "it may have the only copy");
         Assert.That(ImageCatalog.SkipReason(process), Is.EqualTo("the node runs tasks as processes"));
-        Assert.That(_plane.Wanted(AddService(First, 1)).Single().Status.Error, Does.Contain("pushed images not supported on 2 nodes"));
+        Assert.That(_plane.Wanted(AddService(First, 1)).Single().Status.Error, Does.Contain("pushed images not supported on 1 node"));
     }
 
     [Test]
@@ -217,9 +218,6 @@ public sealed class PushedImageTests
         AddNode("a", Copy(First, 10));
         AddNode("b");
         var sidecar = new PodContainer { Name = "log", Kind = PodContainerKind.Sidecar, Container = new() { Image = "app:1" } };
-        foreach (var node in _plane.State.Nodes.Keys)
-            _plane.ChangeNode(node, old => old with { Description = old.Description with { Capabilities = AgentCapabilities.Pods } });
-        _plane.Propose(new Transaction { Format = Formats.Pods });
         _plane.AddService("web", 2, spec => ImageCatalog.Pin(_plane.State, spec with
         {
             Template = new() { Container = new() { Image = "web:1" }, Pod = new() { Containers = [sidecar] } },
@@ -227,14 +225,6 @@ public sealed class PushedImageTests
         _plane.Settle();
         Assert.That(ImageCatalog.AwaitedByTasks(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), First) }));
         Assert.That(ImageCatalog.AwaitingDeployment(_plane.State), Is.EqualTo(new[] { First }));
-    }
-
-    [Test]
-    public async Task Pushing_is_refused_while_a_manager_is_older([Values("plan", "push")] string route)
-    {
-        await using var host = await ApiHost.StartAsync();
-        await host.AsManagerAsync(isOlder: true);
-        Assert.That((await host.PostAsync($"/swarmnet/v1/images/{route}", "{}")).Message, Does.StartWith("image pushes are not available yet"));
     }
 
     [Test]

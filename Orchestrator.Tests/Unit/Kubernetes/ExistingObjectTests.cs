@@ -4,7 +4,6 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
 
 namespace Orchestrator.Tests.Unit.Kubernetes;
@@ -56,18 +55,18 @@ public sealed class ExistingObjectTests
     }
 
     [Test]
-    public async Task A_pull_secret_is_copied_for_an_older_leader([Values] bool isMixed)
+    public async Task A_stored_copy_of_a_pull_secret_is_ignored_and_dropped_by_the_next_update()
     {
-        await using var mixed = new ManifestCluster(await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true));
-        await mixed.Host.Proposer.ProposeAsync(new Transaction { Format = Formats.DataSafety - (isMixed ? 1 : 0) }, CancellationToken.None);
-        await LoginAsync("one");
-        await mixed.OkAsync(Deploy, Deployment("web", pod: "imagePullSecrets: [{ name: login }]"));
-        Assert.That(RegistryCredentials.Read(mixed.Service("shop_web").RegistryAuth)?.Password, Is.EqualTo(isMixed ? "one" : null));
         await LoginAsync("two");
-        var header = PullCredentials.For(mixed.State, mixed.Service("shop_web"), "registry.test/app:1");
+        await cluster.OkAsync(Deploy, Deployment("web", pod: "imagePullSecrets: [{ name: login }]"));
+        var copy = new RegistryCredentials { User = "u", Password = "one", IsCopy = true };
+        await cluster.Host.ApplyAsync(Change.Update(cluster.Service("shop_web") with { RegistryAuth = copy.ToHeader() }));
+        var header = PullCredentials.For(cluster.State, cluster.Service("shop_web"), "registry.test/app:1");
         Assert.That(RegistryCredentials.Read(header)!.Password, Is.EqualTo("two"));
+        await cluster.OkAsync("service scale -d shop_web=3");
+        Assert.That(cluster.Service("shop_web").RegistryAuth, Is.Empty);
 
-        Task LoginAsync(string password) => mixed.ApplyAsync(
+        Task LoginAsync(string password) => cluster.ApplyAsync(
             Secret("login", $$""".dockerconfigjson: '{"auths": {"registry.test": {"username": "u", "password": "{{password}}"} } }'""")
             + "type: kubernetes.io/dockerconfigjson");
     }

@@ -1,6 +1,5 @@
 using System.Text;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Kubernetes;
@@ -19,16 +18,6 @@ internal sealed class ManifestCluster(ApiHost host) : IAsyncDisposable
     public Encoding Encoding { get; set; } = new UTF8Encoding(false);
 
     public static async Task<ManifestCluster> StartAsync() => new(await ApiHost.StartManagerAsync());
-
-    /// <summary>With the log format of version 0.4, so that clients send deployments one change at a time.</summary>
-    public static async Task<ManifestCluster> StartOlderAsync() => new(await StartOlderManagerAsync());
-
-    public static async Task<ApiHost> StartOlderManagerAsync()
-    {
-        var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await older.Proposer.ProposeAsync(new Transaction { Format = Formats.DataSafety }, CancellationToken.None);
-        return older;
-    }
 
     public static string Deployment(string name, string image = "registry.test/app:1", string spec = "replicas: 2", string container = "", string pod = "") => $$"""
         ---

@@ -1,7 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Tasks;
@@ -17,7 +16,7 @@ public sealed class ConstraintChangeTests
     private ControlPlane Plane => _cluster.Plane;
 
     [SetUp]
-    public void Begin() => _cluster = new(Formats.Version05);
+    public void Begin() => _cluster = new();
 
     [Test]
     public void A_removed_label_moves_the_replicas_within_their_limits([Values(null, 0, 1)] int? budget, [Values] UpdateOrder order)

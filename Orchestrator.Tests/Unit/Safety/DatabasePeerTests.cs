@@ -24,7 +24,7 @@ public sealed class DatabasePeerTests
     [SetUp]
     public void Begin()
     {
-        _cluster = new(Formats.Version05);
+        _cluster = new();
         Plane.AddService("load", 4, spec => Only(spec, "c"));
         _cluster.Run();
         _members = [.. Enumerable.Range(1, 3).Select(number => Add($"db{number}", Named($"data{number}")))];

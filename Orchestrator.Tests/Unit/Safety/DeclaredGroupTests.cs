@@ -1,7 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Safety;
@@ -19,7 +18,7 @@ public sealed class DeclaredGroupTests
     private StateSnapshot State => Plane.State;
 
     [SetUp]
-    public async Task StartAsync() => _shop = await CommandCluster.StartAsync(Formats.Version06);
+    public async Task StartAsync() => _shop = await CommandCluster.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
@@ -48,12 +47,10 @@ public sealed class DeclaredGroupTests
     }
 
     [Test]
-    public async Task A_group_of_the_last_release_keeps_its_members_through_updates()
+    public async Task A_group_without_stored_defaults_keeps_its_members_through_updates()
     {
-        await _shop.DisposeAsync();
-        _shop = await CommandCluster.StartAsync(Formats.Version05);
         await CreateAsync("--mount src=one,dst=/data1 app", "--mount src=two,dst=/data2 app");
-        Plane.Propose(new Transaction { Format = Formats.Version06 });
+        Plane.Apply([.. State.Revisions.Values.Select(revision => Change.Update(revision with { StoredDefaults = null }))]);
         await UpdateAllAsync();
         Assert.That(FewestReady(), Is.EqualTo(1));
     }

@@ -68,7 +68,6 @@ public sealed class DisruptionCheckTests
     public void An_update_waits_for_a_suspended_replica_without_missing_its_deadline()
     {
         var db = Database(budget: null);
-        EnableSuspensions();
         Plane.Apply([.. Stop("data-2").Changes]);
         Cluster.Update(db);
         Plane.Advance(TimeSpan.FromMinutes(20));
@@ -83,13 +82,11 @@ public sealed class DisruptionCheckTests
     public void A_move_keeps_the_target_free_for_a_suspended_task_and_ends_it_before_the_switch()
     {
         var db = Cluster.CreateOnA("db", Named("data"), spec => Demanding(spec, usesPort: true));
-        EnableSuspensions();
         _moves.Start("data", "b");
         _moves.Run(until: VolumeMovePhase.Stopping);
         var rival = Rival("b", usesPort: true);
         var task = Plane.Running(db).Single();
-        var stopped = new SuspensionStatus { Number = task.Suspension!.Number, Phase = SuspensionPhase.Stopped };
-        Plane.Apply(Change.Update(task with { Status = task.Status with { Suspension = stopped } }));
+        Assert.That(Suspensions.IsStopped(task));
         _moves.Run(until: VolumeMovePhase.Starting);
         Assert.That(State.Task(task.Id)!.Status.State, Is.EqualTo(TaskState.Shutdown));
         _moves.Run();
@@ -127,7 +124,7 @@ public sealed class DisruptionCheckTests
         Plane.Apply([.. isHoldFirst ? hold.Changes : update]);
         Assert.That(Plane.Propose(new() { Changes = isHoldFirst ? update : hold.Changes }).Rejection, Is.Not.Null);
         Plane.Settle();
-        Assert.That(Ready(db), Is.EqualTo(2));
+        Assert.That(Plane.Running(db).Count(task => task.Suspension is null), Is.EqualTo(2));
     }
 
     [Test]
@@ -221,7 +218,6 @@ public sealed class DisruptionCheckTests
     public void A_backup_or_move_does_not_stop_a_recovering_replica_while_another_is_missing([Values] bool isMissing)
     {
         var tasks = Plane.Running(Database(budget: 1));
-        EnableSuspensions();
         Plane.Apply(Change.Update(tasks[0] with
         {
             Status = tasks[0].Status with { Error = "not ready: starting again", IsRestarting = true },
@@ -315,19 +311,6 @@ public sealed class DisruptionCheckTests
 
     private ServiceId Database(int? budget) =>
         Cluster.Create("db", Named("data-{{.Task.Slot}}"), 3, spec => Budgeted(spec, budget));
-
-    private void EnableSuspensions()
-    {
-        Plane.Propose(new Transaction { Format = Formats.DataSafety });
-        foreach (var name in State.Nodes.Keys)
-            Plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with
-                {
-                    Capabilities = node.Description.Capabilities | AgentCapabilities.DataSafety,
-                },
-            });
-    }
 
     private int Ready(ServiceId id) => Plane.Running(id).Count(task => task.Status.IsServing);
 

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Safety;
@@ -18,7 +17,7 @@ public sealed class GlobalConstraintTests
     private int Running => _shop.Cluster.NodesOf(Edge.Id).Length;
 
     [SetUp]
-    public async Task StartAsync() => _shop = await CommandCluster.StartAsync(Formats.Version05);
+    public async Task StartAsync() => _shop = await CommandCluster.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();

@@ -11,7 +11,7 @@ public sealed class PullSecretRollbackTests
     [TestCase(null, "old")]
     public void An_automatic_rollback_keeps_the_pull_secrets_of_the_earlier_image(string? updated, string expected)
     {
-        var plane = new VolumeCluster(Formats.Version05).Plane;
+        var plane = new VolumeCluster().Plane;
         var web = plane.AddService("web", 1, spec => PullingWith(spec, "old"));
         plane.UpdateService(web, spec => PullingWith(spec, updated), template: true);
         plane.Apply([.. Revisions.RollBack(plane.State, plane.State.Service(web)!, "failed", plane.Now)]);

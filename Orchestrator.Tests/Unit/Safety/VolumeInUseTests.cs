@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
@@ -11,7 +10,7 @@ public sealed class VolumeInUseTests
     private VolumeCluster _cluster = null!;
 
     [SetUp]
-    public void Begin() => _cluster = new(Formats.DataSafety);
+    public void Begin() => _cluster = new();
 
     [Test]
     public void A_service_at_zero_replicas_keeps_its_volume_until_a_reset()

@@ -1,5 +1,6 @@
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 
@@ -65,7 +66,7 @@ public sealed class ComposeRedeploymentTests
     [TestCase("depends_on: [cache]", "deploy: {resources: {reservations: {memory: 1g}}}", false)]
     public async Task A_service_that_the_old_version_uses_is_pruned_after_the_update(string app, string cache, bool stays)
     {
-        await UseOlderManagerAsync();
+        _cluster.Host.RefuseBatches();
         await _cluster.OkAsync(Deploy, Compose($"app: {app}", $"cache: {cache}"));
         var task = await AddTaskAsync("shop_app", TaskState.Running);
         var file = Compose("app: image: 'app:2', deploy: {replicas: 0}");
@@ -84,7 +85,7 @@ public sealed class ComposeRedeploymentTests
     [Test]
     public async Task A_rollback_keeps_an_added_service_until_its_users_are_replaced()
     {
-        await UseOlderManagerAsync();
+        _cluster.Host.RefuseBatches();
         await _cluster.OkAsync(Deploy, Compose("app: deploy: {replicas: 0}"));
         await _cluster.OkAsync(Deploy, Compose("app: image: 'app:2', depends_on: [cache]", "cache:"));
         await _cluster.RunAsync("stack rollback --timeout 1s shop");
@@ -202,22 +203,16 @@ public sealed class ComposeRedeploymentTests
 
     [TestCase(TaskState.Starting, 1)]
     [TestCase(TaskState.Running, 2)]
-    public async Task A_rollback_skips_a_deployment_that_never_ran(TaskState state, int target)
+    public async Task A_rollback_skips_an_untracked_deployment_that_never_ran(TaskState state, int target)
     {
-        await UseOlderManagerAsync();
         await _cluster.OkAsync(Deploy, Compose("app:"));
+        await _cluster.Host.ForgetRolloutsAsync();
         await AddTaskAsync("shop_app", TaskState.Running);
         await _cluster.OkAsync(Deploy, Compose("app: image: 'app:2'"));
+        await _cluster.Host.ForgetRolloutsAsync();
         await AddTaskAsync("shop_app", state);
         await _cluster.OkAsync(Deploy, Compose("app: image: 'app:3'"));
         Assert.That(await _cluster.OkAsync("stack rollback -d shop"), Does.Contain($"to revision {target}"));
-    }
-
-    /// <summary>The client then prunes, and infers the outcomes of earlier deployments.</summary>
-    private async Task UseOlderManagerAsync()
-    {
-        await _cluster.DisposeAsync();
-        _cluster = await ManifestCluster.StartOlderAsync();
     }
 
     /// <summary>Adds a task of the current template, created a minute before the service's last change.</summary>

@@ -1,7 +1,5 @@
 using System.Text;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Stacks;
@@ -66,12 +64,9 @@ public sealed class ComposeSemanticsTests
 
     [TestCase(NetworkSpec.Overlay, true)]
     [TestCase("macvlan", false)]
-    [TestCase(NetworkSpec.Overlay, false, Formats.DataSafety - 1)]
-    public void A_new_alias_keeps_the_tasks_unless_the_engine_registers_it_or_a_manager_is_older(
-        string driver, bool isKept, int level = Formats.DataSafety)
+    public void A_new_alias_keeps_the_tasks_unless_the_engine_registers_it(string driver, bool isKept)
     {
         var plane = new ControlPlane();
-        plane.Propose(new Transaction { Format = level });
         plane.AddCluster();
         plane.AddNode("n1", ControlPlane.WithNetworks);
         var network = plane.AddNetwork("back", spec => spec with { Driver = driver });

@@ -1,8 +1,8 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Executable.Composition;
 using Orchestrator.Tests.Unit.Kubernetes;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
@@ -13,12 +13,10 @@ public sealed class IgnoredHostAccessKeyTests
     private const AgentCapabilities All = AgentCapabilities.AllowsPrivileged | AgentCapabilities.AllowsDevices | AgentCapabilities.AllowsHostPid;
 
     [TestCase(Formats.Secrets)]
-    [TestCase(Formats.Secrets, Formats.Plugins)]
-    [TestCase(Formats.Secrets, Formats.DataSafety)]
-    [TestCase(Formats.Secrets, Formats.Plugins, Formats.DataSafety)]
-    public async Task Every_deployment_omits_the_access_with_a_warning(params int[] levels)
+    [TestCase(Formats.Plugins)]
+    public async Task Every_deployment_omits_the_access_with_a_warning(int format)
     {
-        await using var cluster = await UpgradedAsync(levels);
+        await using var cluster = await UpgradedAsync(format, wasUpgradedBefore: format > Formats.Secrets);
         await cluster.OkAsync("stack diff --resolve-image never -c - shop", Compose("agent", 1));
         for (var version = 1; version <= 3; version++)
         {
@@ -31,7 +29,7 @@ public sealed class IgnoredHostAccessKeyTests
     [Test]
     public async Task The_access_is_granted_once_a_node_allows_all_of_it_and_is_then_kept()
     {
-        await using var cluster = await UpgradedAsync(Formats.Secrets, Formats.DataSafety);
+        await using var cluster = await UpgradedAsync(Formats.Secrets);
         foreach (var (allowed, expected) in new[] { (AgentCapabilities.AllowsDevices, AgentCapabilities.None), (All, All), (AgentCapabilities.None, All) })
         {
             var node = cluster.State.Node(FakeNode.Id)!;
@@ -43,9 +41,9 @@ public sealed class IgnoredHostAccessKeyTests
 
     [TestCase(Formats.Secrets, "later")]
     [TestCase(Formats.Plugins, "agent")]
-    public async Task A_service_of_a_later_version_gets_what_its_file_requests(int level, string name)
+    public async Task A_service_of_a_later_version_gets_what_its_file_requests(int format, string name)
     {
-        await using var cluster = await UpgradedAsync(level, Formats.DataSafety);
+        await using var cluster = await UpgradedAsync(format);
         await cluster.OkAsync(Deploy, Compose(name, 1, access: ""));
         await cluster.OkAsync(Deploy, Compose(name, 1));
         Assert.That(AccessOf(cluster, name), Is.EqualTo(All));
@@ -57,15 +55,14 @@ public sealed class IgnoredHostAccessKeyTests
     private static AgentCapabilities AccessOf(ManifestCluster cluster, string name) =>
         HostAccessSetting.RequiredBy(cluster.Service($"shop_{name}").Spec.Labels);
 
-    /// <param name="levels">the service is stored at the first</param>
-    private static async Task<ManifestCluster> UpgradedAsync(params int[] levels)
+    /// <param name="wasUpgradedBefore">from version 0.2, which has set the cluster's volume failover label</param>
+    private static async Task<ManifestCluster> UpgradedAsync(int format, bool wasUpgradedBefore = false)
     {
-        var cluster = new ManifestCluster(await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true));
-        await cluster.Host.Proposer.ProposeAsync(new Transaction { Format = levels[0] }, CancellationToken.None);
+        var cluster = await ManifestCluster.StartAsync();
         await cluster.OkAsync(Deploy, Compose("agent", 1, access: ""));
-        foreach (var level in levels.Skip(1))
-            await cluster.Host.Proposer.ProposeAsync(
-                FormatMigration.To(level, cluster.State, new NetworkId("unused"), DateTimeOffset.UnixEpoch), CancellationToken.None);
+        if (wasUpgradedBefore)
+            await cluster.OkAsync("update --volume-failover=true");
+        await cluster.Host.Proposer.ProposeAsync(OlderState.MigrationFrom(format, cluster.State, DateTimeOffset.UnixEpoch), CancellationToken.None);
         return cluster;
     }
 }

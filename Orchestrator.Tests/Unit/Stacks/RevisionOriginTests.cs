@@ -21,7 +21,7 @@ public sealed class RevisionOriginTests
     public async Task CreateRepositoryAsync()
     {
         _folder = new();
-        await StartRigAsync(isOlder: false);
+        await StartRigAsync();
         await ShellAsync("git init -q . && mkdir app && echo '*.log' >.gitignore");
     }
 
@@ -122,16 +122,6 @@ public sealed class RevisionOriginTests
     }
 
     [Test]
-    public async Task Nothing_is_stored_while_a_manager_is_older()
-    {
-        await _rig.DisposeAsync();
-        await StartRigAsync(isOlder: true);
-        await CommitAsync(1, "First");
-        await _rig.OkAsync(DeployFile);
-        Assert.That((await HistoryAsync())[0]!.AsObject().Select(field => field.Key), Has.None.AnyOf("Commit", "ClientLogin"));
-    }
-
-    [Test]
     public async Task The_manager_limits_the_texts_and_the_table_has_no_control_characters()
     {
         Expect(400, await _rig.Host.PostAsync($"{Stack}/begin?rollback=0&commit=main", ""));
@@ -142,9 +132,9 @@ public sealed class RevisionOriginTests
         Assert.That((await _rig.RunAsync("stack history shop")).Out, Does.Contain(": x yzz").And.Not.Contain("\e"));
     }
 
-    private async Task StartRigAsync(bool isOlder)
+    private async Task StartRigAsync()
     {
-        _rig = await DeploymentRig.StartAsync(isStepwise: isOlder);
+        _rig = await DeploymentRig.StartAsync();
         _rig.Customize = context => context with
         {
             Folder = _folder.Path, ReadFile = File.ReadAllBytes, RunGit = Git.RunAsync, LoginName = () => "alice",

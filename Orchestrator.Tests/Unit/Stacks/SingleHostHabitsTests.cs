@@ -32,7 +32,7 @@ public sealed class SingleHostHabitsTests
     {
         await using var shop = await CommandCluster.StartAsync();
         await shop.DeployAsync("db: volumes: [/data]");
-        Assert.That(await shop.DeployAsync("db: volumes: [/data]"), Does.Not.Contain("has no name"));
-        Assert.That(await shop.DeployAsync("db: volumes: [/data], user: ann"), Does.Contain("has no name"));
+        Assert.That(await shop.DeployAsync("db: volumes: [/data]"), Does.Not.Contain("loses its volume"));
+        Assert.That(await shop.DeployAsync("db: volumes: [/data], user: ann"), Does.Contain("shop_db loses its volume at /data"));
     }
 }

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
@@ -62,10 +62,11 @@ public sealed class StackHistoryTests
     [Category("Slow")]
     public async Task The_same_command_completes_an_interrupted_rollback([Range(1, 6)] int writes)
     {
-        await UseOlderManagerAsync();
+        _cluster.Host.RefuseBatches();
         await DeployAsync(1, 2);
         await InterruptAsync(writes, Rollback);
         await _cluster.OkAsync(Rollback);
+        await _cluster.Host.CompleteDeploymentsAsync();
         AssertVersion(1);
         Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 deployed, 3 deployed"));
     }
@@ -74,27 +75,28 @@ public sealed class StackHistoryTests
     [Category("Slow")]
     public async Task An_interrupted_deployment_is_never_the_target([Values(4, 7)] int writes, [Values] bool isRepeated)
     {
-        await UseOlderManagerAsync();
+        _cluster.Host.RefuseBatches();
         await DeployAsync(1);
         await InterruptAsync(writes, Deploy, Compose(2));
         Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 unfinished"));
         if (isRepeated)
             await DeployAsync(2);
         await _cluster.OkAsync(Rollback);
+        await _cluster.Host.CompleteDeploymentsAsync();
         AssertVersion(1);
         Assert.That(await StatusesAsync(), Is.EqualTo($"1 deployed, 2 {(isRepeated ? "deployed" : "failed")}, 3 deployed"));
     }
 
     [Test]
     [Category("Slow")]
-    public async Task The_last_successful_deployment_outlives_any_number_of_failed_ones([Values] bool rollsBack, [Values] bool isOlder)
+    public async Task The_last_successful_deployment_outlives_any_number_of_failed_ones([Values] bool rollsBack, [Values] bool isUntracked)
     {
-        if (isOlder)
-            await UseOlderManagerAsync();
         await DeployAsync(1);
         for (var version = 2; version <= 14; version++)
         {
             await _cluster.OkAsync(Deploy, Compose(version));
+            if (isUntracked)
+                await _cluster.Host.ForgetRolloutsAsync();
             var web = _cluster.Service("shop_web");
             var paused = web.UpdateStatus! with { State = UpdateState.Paused, HasFailed = true };
             await _cluster.Host.ApplyAsync(rollsBack
@@ -111,10 +113,10 @@ public sealed class StackHistoryTests
     }
 
     [Test]
-    public async Task A_rollback_skips_a_deployment_whose_new_service_never_started([Values] bool recovers)
+    public async Task A_rollback_skips_an_untracked_deployment_whose_new_service_never_started([Values] bool recovers)
     {
-        await UseOlderManagerAsync();
         await DeployAsync(1, 2);
+        await _cluster.Host.ForgetRolloutsAsync();
         await _cluster.Host.AddTaskAsync(_cluster.Service("shop_only2"), 1, TaskState.Failed);
         if (recovers)
             await _cluster.Host.AddTaskAsync(_cluster.Service("shop_only2"), 2, TaskState.Running);
@@ -142,10 +144,11 @@ public sealed class StackHistoryTests
     [Test]
     public async Task A_stack_without_history_can_be_rolled_back_after_its_next_deployment()
     {
-        await UseOlderManagerAsync();
         await DeployAsync(1);
         await _cluster.Host.ApplyAsync(Change.Delete(State.All(StoredKinds.StackRevisions).Values.Single()));
-        Assert.That(await _cluster.RefusedAsync(ExitCode.NotFound, Rollback), Does.Contain("no history yet"));
+        Assert.That((await _cluster.RunAsync(Rollback)).Error, Does.Contain("no earlier successful revision"));
+        await _cluster.Host.ApplyAsync([.. StackHistorySync.Sync(new(State.In(""), _cluster.Host.Context.Time.GetUtcNow(), IdSource.Secure), "shop")]); // as the leader does
+        await _cluster.Host.CompleteDeploymentsAsync();
         await DeployAsync(2);
         Assert.That(await StatusesAsync(), Is.EqualTo("1 external, 2 deployed"));
         await _cluster.OkAsync(Rollback);
@@ -232,7 +235,7 @@ public sealed class StackHistoryTests
     [Test]
     public async Task The_history_goes_with_the_last_object_or_with_the_namespace()
     {
-        await UseOlderManagerAsync();
+        _cluster.Host.RefuseBatches();
         await _cluster.OkAsync(Deploy, "services: { web: { image: web:1 } }");
         await _cluster.OkAsync("service rm shop_web");
         Assert.That(State.All(StoredKinds.StackRevisions), Is.Not.Empty);
@@ -282,15 +285,6 @@ public sealed class StackHistoryTests
         Assert.That((web.Spec.Template.Container.Image, StartGate.ReasonToWait(State, web)), Is.EqualTo(("web:1", (string?)null)));
     }
 
-    [Test]
-    public async Task Beside_an_older_manager_a_deployment_works_and_the_history_says_why_it_is_unavailable()
-    {
-        await using var mixed = new ManifestCluster(await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true));
-        await mixed.Host.Proposer.ProposeAsync(new Transaction { Format = Formats.Plugins }, CancellationToken.None);
-        Assert.That((await mixed.RunAsync(Deploy, "services: { web: { image: web:1 } }")).Error, Is.Empty);
-        Assert.That((await mixed.RunAsync("stack history shop")).Error, Does.Contain("not available yet"));
-    }
-
     /// <summary>Each version has a service of its own, and these compete for port 8080.</summary>
     private static string Compose(int version) => $$"""
         services:
@@ -313,12 +307,6 @@ public sealed class StackHistoryTests
             await _cluster.OkAsync(Deploy, Compose(version));
             await _cluster.Host.CompleteDeploymentsAsync();
         }
-    }
-
-    private async Task UseOlderManagerAsync()
-    {
-        await _cluster.DisposeAsync();
-        _cluster = await StartOlderAsync();
     }
 
     private void AssertVersion(int version)

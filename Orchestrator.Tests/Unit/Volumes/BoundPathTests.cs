@@ -1,6 +1,4 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Manager.Sessions;
 
@@ -17,7 +15,12 @@ internal sealed class BoundPathTests
     private VolumeCluster Cluster => _shop.Cluster;
 
     [SetUp]
-    public async Task StartAsync() => _shop = await StartAtAsync(Formats.DataSafety);
+    public async Task StartAsync()
+    {
+        _shop = await CommandCluster.StartAsync();
+        Cluster.Plane.AddService("load", 3, spec => VolumeCluster.Only(spec, "b"));
+        Cluster.Run(rounds: 2);
+    }
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
@@ -177,18 +180,20 @@ internal sealed class BoundPathTests
     [Test]
     public async Task A_service_from_before_the_upgrade_keeps_its_placement()
     {
-        await using var old = await StartAtAsync(Formats.Plugins);
-        Assert.That(await old.DeployAsync(Database), Does.Contain("is not bound to a node"));
-        var task = old.Cluster.Plane.Running(old.IdOf("db")).Single();
-        old.Cluster.Plane.Propose(new Transaction { Format = Formats.DataSafety });
+        _shop.RunsTasks = false;
+        await _shop.DeployAsync(Database);
+        Cluster.ForgetVolumes(); // and with them the pin, which version 0.3 did not store
+        Cluster.Run();
+        _shop.RunsTasks = true;
+        var task = Cluster.Plane.Running(_shop.IdOf("db")).Single();
 
-        await old.DeployAsync(Database, Archiver);
-        Assert.That(old.Cluster.Plane.Running(old.IdOf("db")).Single().Id, Is.EqualTo(task.Id));
-        Assert.That(old.NodesOf("wal"), Is.EqualTo(old.NodesOf("db")).And.Not.EqualTo("b"));
-        Assert.That(VolumeFailover.IsPinnedByData(old.Cluster.State, task), Is.False);
+        await _shop.DeployAsync(Database, Archiver);
+        Assert.That(Cluster.Plane.Running(_shop.IdOf("db")).Single().Id, Is.EqualTo(task.Id));
+        Assert.That(_shop.NodesOf("wal"), Is.EqualTo(_shop.NodesOf("db")).And.Not.EqualTo("b"));
+        Assert.That(VolumeFailover.IsPinnedByData(Cluster.State, task), Is.False);
 
-        await old.SucceedAsync($"volume reset --node {task.NodeId} ./pg");
-        Assert.That(VolumeFailover.IsPinnedByData(old.Cluster.State, task));
+        await _shop.SucceedAsync($"volume reset --node {task.NodeId} ./pg");
+        Assert.That(VolumeFailover.IsPinnedByData(Cluster.State, task));
     }
 
     [Test]
@@ -248,14 +253,6 @@ internal sealed class BoundPathTests
         _shop.MountInfo = $"90 80 8:1 {mount} rw - ext4 /dev/sda1 rw\n";
         Assert.That(await _shop.DeployAsync(Database),
             warns ? Does.Contain("service update --force shop_db") : Does.Not.Contain("--force"));
-    }
-
-    private static async Task<CommandCluster> StartAtAsync(int level)
-    {
-        var shop = await CommandCluster.StartAsync(level);
-        shop.Cluster.Plane.AddService("load", 3, spec => VolumeCluster.Only(spec, "b"));
-        shop.Cluster.Run(rounds: 2);
-        return shop;
     }
 
     private static string On(string node) => $", deploy: {{placement: {{constraints: [node.id=={node}]}}}}";

@@ -1,7 +1,6 @@
 using System.Text;
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Tests.Support.CommandLine;
 
@@ -39,7 +38,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     /// <summary>Selects the transactions that exceed one log entry.</summary>
     public Func<Transaction, bool> IsTooLarge { get; set; } = _ => false;
 
-    public static Task<CommandCluster> StartAsync(int level = Formats.DataSafety) =>
+    public static Task<CommandCluster> StartAsync(int level = Transaction.CurrentFormat) =>
         StartAsync(new VolumeCluster(level));
 
     public static async Task<CommandCluster> StartAsync(VolumeCluster cluster)

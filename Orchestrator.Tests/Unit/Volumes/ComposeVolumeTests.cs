@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Json;
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Access;
 
@@ -22,7 +21,7 @@ public sealed class ComposeVolumeTests
     [SetUp]
     public async Task StartAsync()
     {
-        _commands = await CommandCluster.StartAsync(Formats.Version06);
+        _commands = await CommandCluster.StartAsync();
         _commands.NamesHost = false;
         _commands.ChangeClient = context => context with
         {
@@ -125,18 +124,6 @@ public sealed class ComposeVolumeTests
         Assert.That(
             await _commands.SucceedAsync(Deploy, $"{Service}\nvolumes: {{data: {{labels: [a=2] }} }}\nnetworks: {{default: {{labels: [a=2] }} }}"),
             Does.Contain("volume shop_data keeps its labels").And.Contain("labels: network shop_default already exists"));
-    }
-
-    [Test]
-    public async Task An_older_cluster_refuses_the_key_and_still_takes_the_settings_that_it_ignored()
-    {
-        await _commands.DisposeAsync();
-        _commands = await CommandCluster.StartAsync(Formats.Version05);
-        Assert.That((await RunAsync("image: app", Key)).Error, Does.Contain($"does not support {Key}"));
-        var output = await _commands.DeployAsync("db: tmpfs: ['/run:exec']", "app: depends_on: {db: {required: false} }");
-        Assert.That(output, Does.Contain("have no effect in shop_db, shop_app"));
-        var refused = await _commands.RunAsync("service update -d --depends-on shop_db:optional shop_app");
-        Assert.That(refused.Error, Does.Contain("optional and ordered dependencies"));
     }
 
     private async Task<string> DeployAsync(string service, string key = Key)

@@ -63,20 +63,13 @@ internal sealed class DataWarningTests
         Assert.That(advice, Is.All.Match("volume move data NODE.*volume reset data"));
     }
 
-    [TestCase("node drain -d b")]
-    [TestCase("node drain -d --move-volumes b")]
-    [TestCase("volume reset data")]
-    public async Task A_command_that_leaves_a_stale_copy_on_an_older_node_warns(string command)
+    [Test]
+    public async Task A_failover_that_leaves_a_stale_copy_on_an_outdated_node_warns()
     {
         await using var shop = await CommandCluster.StartAsync();
-        await shop.SucceedAsync($"{Create} --volume-failover={command == "node drain -d b"} --constraint node.id==b --mount src=data,dst=/d app");
-        if (command.Contains("reset", StringComparison.Ordinal))
-            shop.Cluster.Scale(shop.IdOf("db"), 0);
-        shop.Cluster.Plane.ChangeNode("b", node => node with
-        {
-            Description = node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.DataSafety },
-        });
-        Assert.That(await shop.SucceedAsync(command), Does.Contain("node b runs an older version").And.Contain("docker run -v data"));
+        await shop.SucceedAsync($"{Create} --volume-failover=true --constraint node.id==b --mount src=data,dst=/d app");
+        shop.Cluster.SetVersion("b", "0.3.0");
+        Assert.That(await shop.SucceedAsync("node drain -d b"), Does.Contain("docker run -v data may mount a stale copy, because node b runs swarmnet 0.3.0"));
     }
 
     [TestCase("/srv/shop/pg", false, true)]

@@ -20,7 +20,7 @@ internal sealed class HostChangeTests
     private ControlPlane Plane => Cluster.Plane;
 
     [SetUp]
-    public async Task StartAsync() => _commands = await CommandCluster.StartAsync(Formats.Version05);
+    public async Task StartAsync() => _commands = await CommandCluster.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _commands.DisposeAsync();

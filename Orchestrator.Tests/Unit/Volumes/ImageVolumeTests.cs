@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Sessions;
@@ -33,7 +32,7 @@ internal sealed class ImageVolumeTests
     [Test]
     public void The_task_the_doctor_and_a_backup_name_the_volume_that_a_node_reports()
     {
-        var cluster = new VolumeCluster(Formats.DataSafety);
+        var cluster = new VolumeCluster();
         var task = cluster.Plane.Running(cluster.Create("db", VolumeCluster.Named("db"))).Single();
         var node = new TaskStory(cluster.AssignmentOf(task) with { StoredStatus = new() })
         {

@@ -1,22 +1,12 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
 /// <summary>A <see cref="VolumeCluster"/> with the leader's part of moves, and transfers that a test completes.</summary>
 internal sealed class MovingCluster
 {
-    public MovingCluster()
-    {
-        foreach (var name in Cluster.State.Nodes.Keys)
-            Cluster.Plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers | AgentCapabilities.Pods },
-            });
-    }
-
-    public VolumeCluster Cluster { get; } = new(Formats.Pods);
+    public VolumeCluster Cluster { get; } = new();
 
     public StateSnapshot State => Cluster.State;
 

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Access;
 using Orchestrator.Tests.Unit.Deployments;
@@ -164,20 +163,6 @@ public sealed partial class PathTableTests
         Assert.That(await DeployAsync("b", "./app/data:/d"), Does.Contain("./app/data was ./data"));
         Assert.That((Mounts, App.Revision), Is.EqualTo(("shop_path.data", 1)));
         Assert.That(SuggestionsOf(await RunAsync("b", "./trial/app/data:/d"))[0], Is.EqualTo("shop_path.data"));
-    }
-
-    [Test]
-    public async Task An_older_manager_gets_no_table_but_the_key_works()
-    {
-        await _host.DisposeAsync();
-        _host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await _host.Proposer.ProposeAsync(new Transaction { Format = Formats.Version05 }, CancellationToken.None);
-        _user = await _host.CreateUserAsync("ann", "deployer");
-        await DeployAsync("a", "./data:/d");
-        await DeployAsync("a", "./trial/data:/d=shop_path.trial.data");
-        Assert.That((Mounts, _host.State.Format), Is.EqualTo(("shop_path.trial.data", Formats.Version05)));
-        Assert.That((await _host.PostAsync("/swarmnet/v1/stacks/shop/paths", "{}")).Body, Does.Contain("recorded project paths"));
-        Assert.That(Tables, Is.Empty);
     }
 
     [Test]

@@ -9,7 +9,7 @@ public sealed class PathVolumeAdmissionTests
     [Test]
     public void A_bind_mount_cannot_hide_the_volume_of_a_removed_stack([Values("", "blue")] string ns)
     {
-        var cluster = new VolumeCluster(Formats.Version06);
+        var cluster = new VolumeCluster();
         var name = EngineNames.Of(ns, "shop_path.data");
         cluster.AddToEngine("a", name, id: "copy");
         cluster.Plane.Apply(Change.Create(new Volume { Id = "copy", Name = name, EngineName = name, NodeId = new("a") }));

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -72,11 +71,10 @@ public sealed class PlacementRecordTests
     }
 
     [Test]
-    public void Records_are_written_only_after_the_upgrade()
+    public void The_upgrade_records_where_each_replica_ran()
     {
-        var cluster = new VolumeCluster(Formats.Secrets);
+        var cluster = new VolumeCluster();
         cluster.CreateOnA("db", Folder);
-        Assert.That(cluster.State.Placements, Is.Empty);
         cluster.Upgrade();
         Assert.That(cluster.State.Placements["db"].Nodes, Is.EqualTo(["a"]));
     }

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -8,7 +7,7 @@ public sealed class ReturningWriterTests
     [Test]
     public void An_update_keeps_the_old_task_while_a_removed_service_holds_up_its_successor()
     {
-        var cluster = new VolumeCluster(Formats.Version05);
+        var cluster = new VolumeCluster();
         var plane = cluster.Plane;
         var removed = cluster.CreateOnA("old", Named("data"));
         cluster.Set(NodeState.Down, "a");

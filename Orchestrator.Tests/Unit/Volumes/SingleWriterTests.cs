@@ -4,7 +4,6 @@ using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Tests.Unit.Kubernetes;
@@ -29,7 +28,7 @@ public sealed class SingleWriterTests
     private ServiceTask[] Writers => [.. State.Tasks.Values.Where(WriterGate.MayRun)];
 
     [SetUp]
-    public async Task StartAsync() => _shop = await CommandCluster.StartAsync(Formats.Version06);
+    public async Task StartAsync() => _shop = await CommandCluster.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
@@ -217,19 +216,6 @@ public sealed class SingleWriterTests
         await _shop.SucceedAsync("service update -d --mount-rm /data --mount-add src=data,dst=/new --single-writer /new db");
         await _shop.SucceedAsync("service abort -d db");
         Assert.That(ServiceOptions.SingleWriter.Of(State.ServiceNamed("db")!.Spec), Is.EqualTo(["/data"]));
-    }
-
-    [Test]
-    public async Task The_label_needs_upgraded_managers_and_nodes()
-    {
-        const string Create = $"service create -d --no-resolve-image --name db {Claimed} store";
-        await using var older = await CommandCluster.StartAsync(Formats.Version05);
-        Assert.That((await older.RunAsync(Create)).Error, Does.Contain("swarmnet.single-writer are not available yet"));
-        Cluster.Plane.ChangeNode("b", node => node with
-        {
-            Description = node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.WriterClaims },
-        });
-        Assert.That((await _shop.RunAsync(Create)).Error, Does.Contain("node b runs an older version"));
     }
 
     [TestCase("ReadWriteOncePod", "/d"), TestCase("ReadWriteOnce", null)]

@@ -2,7 +2,6 @@ using Orchestrator.Control;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Unit.Builders;
@@ -11,14 +10,6 @@ namespace Orchestrator.Tests.Unit.Volumes;
 
 internal sealed class SuspensionTests
 {
-    [Test]
-    public void A_task_on_an_older_agent_is_evicted()
-    {
-        var cluster = Held(AgentCapabilities.None);
-        Assert.That(TaskOf(cluster).Suspension, Is.Null);
-        Assert.That(TaskOf(cluster).Eviction?.Reason, Is.EqualTo("volume data is being backed up"));
-    }
-
     [Test]
     public void The_lease_is_renewed_up_to_the_maximum_downtime()
     {
@@ -33,6 +24,17 @@ internal sealed class SuspensionTests
             cluster.Plane.Advance(TimeSpan.FromSeconds(10));
         }
         Assert.That(limits, Is.EqualTo([30, 40, 45]));
+    }
+
+    [Test]
+    public void A_task_that_was_suspended_before_its_node_became_outdated_resumes()
+    {
+        var cluster = Held();
+        Report(cluster, SuspensionPhase.Stopped);
+        cluster.SetVersion(CopyOf(cluster).NodeId.Value, "0.5.0");
+        cluster.Plane.Apply(Change.Update(CopyOf(cluster) with { Lock = null }));
+        Reconcile(cluster);
+        Assert.That(TaskOf(cluster), Has.Property("Suspension").Null.And.Property("Eviction").Null);
     }
 
     [Test]
@@ -72,7 +74,6 @@ internal sealed class SuspensionTests
     public void A_stopped_task_keeps_its_route_unless_another_one_serves(bool hasStopped, bool hasPeer, bool isRouted)
     {
         var plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Formats.DataSafety });
         plane.AddNetworkedNode("one", 1);
         var db = plane.AddNetworkedService("db", publishes: true);
         plane.AddNetworkedTask(db, "t1", "one");
@@ -91,15 +92,11 @@ internal sealed class SuspensionTests
 
     private static Volume CopyOf(VolumeCluster cluster) => cluster.State.Volumes.Values.Single();
 
-    private static VolumeCluster Held(AgentCapabilities abilities = AgentCapabilities.DataSafety)
+    private static VolumeCluster Held()
     {
-        var cluster = new VolumeCluster(Formats.DataSafety);
+        var cluster = new VolumeCluster();
         cluster.Create("db", VolumeCluster.Named("data"));
         var copy = CopyOf(cluster);
-        cluster.Plane.ChangeNode(copy.NodeId.Value, node => node with
-        {
-            Description = node.Description with { Capabilities = AgentCapabilities.Volumes | abilities },
-        });
         var hold = new VolumeLock
         {
             Table = Table.BackupRuns, Operation = "run", Reason = "being backed up", StopsTasks = true,

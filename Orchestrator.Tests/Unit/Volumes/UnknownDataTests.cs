@@ -27,7 +27,7 @@ public sealed class UnknownDataTests
     [Test]
     public void A_database_stays_when_its_node_has_less_capacity_and_returns_to_a_full_disk_after_a_drain()
     {
-        var cluster = new VolumeCluster(Formats.Version05);
+        var cluster = new VolumeCluster();
         var db = cluster.CreateOnA("db", VolumeCluster.Named("data"), spec => spec with
         {
             Template = spec.Template with { Resources = new() { Reservations = new() { MemoryBytes = 4000 * ControlPlane.MiB } } },
@@ -50,7 +50,7 @@ public sealed class UnknownDataTests
     [Test]
     public void A_bound_folder_is_created_only_for_the_first_task()
     {
-        var cluster = new VolumeCluster(Formats.Version05);
+        var cluster = new VolumeCluster();
         var pin = new HostPathPin { NodeId = new("a"), Paths = [new() { Source = _folder.Source, IsWritable = true }] };
         cluster.Plane.Apply(Change.Create(new PlacementRecord { ServiceName = "db", Pin = pin }));
         var db = cluster.Create("db", _folder);

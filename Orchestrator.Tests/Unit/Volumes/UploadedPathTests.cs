@@ -306,21 +306,6 @@ public sealed class UploadedPathTests
         Assert.That(Container.Mounts.Select(mount => mount.Source.ToLowerInvariant()), Is.Unique.And.All.Match("^shop_path[-.a-z0-9]{1,55}$"));
     }
 
-    [Test]
-    public async Task A_node_of_an_earlier_release_gets_no_task_with_uploads()
-    {
-        await using var shop = await CommandCluster.StartAsync();
-        foreach (var name in (string[])["a", "b"])
-            shop.Cluster.Plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with { Capabilities = node.Description.Capabilities & ~Uploads.Capability },
-            });
-        await shop.SucceedAsync("secret create files /srv/shop/compose.yaml", "data");
-        await shop.SucceedAsync(
-            "service create -d --no-resolve-image --name shop_app --replicas 3 --secret source=files,target=swarmnet.files:/c app");
-        Assert.That(shop.NodesOf("app"), Is.EqualTo("ccc"));
-    }
-
     private void LetNodesReport(Func<IEnumerable<string>, PathReport> examine) => _host.Context.Manager = _host.Context.Manager! with
     {
         Streams = new ScriptedNodes((_, request, stream) => ScriptedNodes.SendAsync(stream, examine(((PathStreamRequest)request).Paths))),

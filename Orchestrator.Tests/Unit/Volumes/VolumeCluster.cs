@@ -3,7 +3,6 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Executable.Composition;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -11,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Volumes;
 /// <summary>The pure control plane with nodes a, b and c, whose engines create the volumes of their tasks.</summary>
 internal sealed class VolumeCluster
 {
-    public VolumeCluster(int level = Formats.Volumes)
+    public VolumeCluster(int level = Transaction.CurrentFormat)
     {
         Plane.AddCluster();
         Plane.Propose(new Transaction { Format = level });
@@ -90,8 +89,23 @@ internal sealed class VolumeCluster
         Run();
     }
 
-    public void Upgrade() =>
-        Assert.That(Plane.Propose(FormatMigration.To(Formats.Volumes, State, new NetworkId("unused"), Plane.Now)).Rejection, Is.Null);
+    public void SetVersion(string name, string version) =>
+        Plane.ChangeNode(name, node => node with { Description = node.Description with { DaemonVersion = version } });
+
+    /// <summary>Leaves only the tasks to show where data is, as version 0.2 did.</summary>
+    public void ForgetVolumes()
+    {
+        foreach (var name in State.Nodes.Keys)
+            Report(name, _ => new());
+        Plane.Apply([.. State.Volumes.Values.Select(Change.Delete), .. State.Placements.Values.Select(Change.Delete)]);
+    }
+
+    /// <summary>Migrates the state as if version 0.2 had stored it.</summary>
+    public void Upgrade()
+    {
+        ForgetVolumes();
+        Assert.That(Plane.Propose(OlderState.MigrationFrom(Formats.Secrets, State, Plane.Now)).Rejection, Is.Null);
+    }
 
     public void Write(string volume, Func<VolumeWrites, IEnumerable<Change>> decide)
     {
@@ -107,9 +121,9 @@ internal sealed class VolumeCluster
             ? inventory with { Volumes = inventory.Volumes.Add(new EngineVolume { Name = volume, Id = id, IsLocal = isLocal }) }
             : inventory);
 
-    /// <summary>The nodes of the running tasks by slot, as <c>abc</c>.</summary>
+    /// <summary>The nodes of the tasks that run and are not suspended, by slot, as <c>abc</c>.</summary>
     public string NodesOf(ServiceId id) =>
-        string.Concat(Plane.Running(id).Where(task => !State.Node(task.NodeId!.Value)!.IsDown).Select(task => task.NodeId));
+        string.Concat(Plane.Running(id).Where(task => !State.Node(task.NodeId!.Value)!.IsDown && !Suspensions.IsStopped(task)).Select(task => task.NodeId));
 
     public string ReasonOf(ServiceId id) => Plane.Wanted(id).Single(task => task.NodeId is null).Status.Error;
 
@@ -138,11 +152,33 @@ internal sealed class VolumeCluster
                     Report(task, task.Desired > TaskState.Shutdown ? TaskState.Shutdown : task.Desired);
                 else if (task.Status.State != TaskState.Running)
                     Report(task, TaskState.Running);
-            var controller = new VolumeController();
-            foreach (var key in controller.KeysOf(new StateChange(State, null), State))
-                foreach (var part in controller.Decide(new ReconcileContext(State, Plane.Now, Plane.Ids), key).Parts)
-                    Plane.Apply([.. part.Changes]);
+            Reconcile(new VolumeController());
+            Reconcile(new SuspensionController());
+            SuspendAndResume();
             Plane.Advance(TimeSpan.FromSeconds(3));
         }
+    }
+
+    private void Reconcile(IController controller)
+    {
+        foreach (var key in controller.KeysOf(new StateChange(State, null), State))
+            foreach (var part in controller.Decide(new ReconcileContext(State, Plane.Now, Plane.Ids), key).Parts)
+                Plane.Apply([.. part.Changes]);
+    }
+
+    /// <summary>As the agents do, except that no lease expires.</summary>
+    private void SuspendAndResume()
+    {
+        foreach (var task in State.Tasks.Values.Where(task => task.Status.State == TaskState.Running
+            && State.Node(task.NodeId!.Value)?.IsReady == true))
+            if (task.Suspension is { } wanted && wanted.PhaseIn(task.Status) is null)
+                ReportPhase(task, wanted.Number, SuspensionPhase.Stopped, $"stopped: {wanted.Reason}");
+            else if (task is { Suspension: null, Status.Suspension: { Phase: SuspensionPhase.Stopped } stopped })
+                ReportPhase(task, stopped.Number, SuspensionPhase.Resumed, "");
+
+        void ReportPhase(ServiceTask task, int number, SuspensionPhase phase, string error) => Plane.Apply(Change.Update(task with
+        {
+            Status = task.Status.WithError(error) with { Suspension = new() { Number = number, Phase = phase } },
+        }));
     }
 }

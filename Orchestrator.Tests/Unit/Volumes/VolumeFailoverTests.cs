@@ -1,4 +1,3 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Volumes;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
@@ -15,10 +14,7 @@ public sealed class VolumeFailoverTests
     [Test]
     public void An_upgraded_cluster_adopts_volumes_and_fails_over_with_a_warning()
     {
-        _cluster = new(Formats.Secrets);
         var db = _cluster.CreateOnA("db", Named("data"));
-        _cluster.Update(db);
-        Assert.That((_cluster.NodesOf(db), _cluster.Copies.Length), Is.EqualTo(("a", 0)));
         _cluster.Upgrade();
         _cluster.Update(db);
         Assert.That(_cluster.Copies, Is.EqualTo(["data a"]));
@@ -34,7 +30,6 @@ public sealed class VolumeFailoverTests
     [Test]
     public void One_setting_ends_the_failover_of_an_upgraded_cluster()
     {
-        _cluster = new(Formats.Secrets);
         var db = _cluster.CreateOnA("db", Named("data"));
         _cluster.Upgrade();
         _cluster.Plane.ChangeCluster(cluster => cluster with
@@ -48,10 +43,11 @@ public sealed class VolumeFailoverTests
     [Test]
     public void Adoption_takes_the_newest_copy_and_lists_older_ones_as_stale()
     {
-        _cluster = new(Formats.Secrets);
         var db = _cluster.CreateOnA("db", Named("data"));
+        _cluster.Upgrade(); // enables the failover
         _cluster.Set(Availability.Drain, "b", "a");
         _cluster.Upgrade();
+        Assert.That(_cluster.State.Volumes.Values.Select(copy => copy.StoredGeneration), Is.All.Zero);
         Assert.That(_cluster.Copies, Is.EqualTo(["data a stale", "data c"]));
         Assert.That(_cluster.AssignmentOf(_cluster.Plane.Running(db)[0]).RequiredVolumes.Single().EngineName, Is.EqualTo("data"));
     }
@@ -59,8 +55,8 @@ public sealed class VolumeFailoverTests
     [Test]
     public void Services_that_use_one_name_on_different_nodes_keep_their_copies()
     {
-        _cluster = new(Formats.Secrets);
         var db = _cluster.CreateOnA("db", Named("data"));
+        _cluster.ForgetVolumes();
         var other = _cluster.Create("other", Named("data"), change: spec => Only(spec, "b"));
         _cluster.Upgrade();
         _cluster.Update(db);

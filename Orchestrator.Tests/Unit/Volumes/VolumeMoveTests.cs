@@ -33,9 +33,12 @@ public sealed class VolumeMoveTests
         Assert.That(Cluster.NodesOf(db), Is.EqualTo("a"));
 
         _moves.Run(until: VolumeMovePhase.Finishing);
-        Assert.That(Cluster.ReasonOf(db), Does.StartWith("volume data is being moved to node b"));
-        var revision = Cluster.State.RevisionsOf(db).Last();
-        Assert.That(new Explainer(Cluster.State, Cluster.Plane.Now).Explain(revision).Reason, Is.EqualTo(Cluster.ReasonOf(db)));
+        Assert.That(Cluster.NodesOf(db), Is.Empty);
+        var reader = Cluster.Create("reader", Named("data"));
+        Assert.That(Cluster.ReasonOf(reader), Does.StartWith("volume data is being moved to node b"));
+        var revision = Cluster.State.RevisionsOf(reader).Last();
+        Assert.That(new Explainer(Cluster.State, Cluster.Plane.Now).Explain(revision).Reason, Is.EqualTo(Cluster.ReasonOf(reader)));
+        Cluster.Remove(reader);
 
         _moves.Run();
         Assert.That((Cluster.NodesOf(db), _moves.Move.Phase), Is.EqualTo(("b", VolumeMovePhase.Completed)));
@@ -144,7 +147,7 @@ public sealed class VolumeMoveTests
         Assert.That(VolumeLocks.AreUsersStopped(Cluster.State, CopyOnA()), Is.False);
         Cluster.Set(NodeState.Ready, "a");
         Assert.That(VolumeLocks.AreUsersStopped(Cluster.State, CopyOnA()));
-        Assert.That(Cluster.ReasonOf(agent), Does.StartWith("volume data is held"));
+        Assert.That(Cluster.NodesOf(agent), Has.Length.EqualTo(2).And.Not.Contain("a"));
         Cluster.Plane.Apply(Change.Delete(_moves.Move));
         Cluster.Run();
         Assert.That(Cluster.NodesOf(agent), Has.Length.EqualTo(3));
@@ -191,7 +194,10 @@ public sealed class VolumeMoveTests
         Assert.That(_moves.Move.Message, Does.EndWith("copy on node b was kept"));
         Assert.That(Cluster.State.VolumesOn(new("b")).Single().Warning, Does.EndWith("reset --node b --copy data data"));
 
+        if (fault is "unreadable" or "deleted") // the task resumes on its node, and a reset needs it stopped
+            Cluster.Scale(db, 0);
         Cluster.Write("data", writes => writes.ResetTo(Cluster.State.Nodes["b"], "data"));
+        Cluster.Scale(db, 1);
         Assert.That(Cluster.NodesOf(db), Is.EqualTo("b"));
     }
 
@@ -362,7 +368,7 @@ public sealed class VolumeMoveTests
         Assert.That(Cluster.NodesOf(etcd), Has.Length.EqualTo(3).And.Not.Contain("a"));
     }
 
-    /// <summary>A task keeps writing until its node has reported its end. A pass copies what is there at its start.</summary>
+    /// <summary>A task keeps writing until its node has reported its end or suspension. A pass copies what is there at its start.</summary>
     [TestCaseSource(nameof(Seeds))]
     public void Under_random_faults_there_is_one_writer_and_it_has_every_acknowledged_record(int seed)
     {
@@ -454,7 +460,9 @@ public sealed class VolumeMoveTests
 
         void Write()
         {
-            var writers = Cluster.State.TasksOf(db).Values.Where(task => task.Status.State == TaskState.Running).ToArray();
+            var writers = Cluster.State.TasksOf(db).Values
+                .Where(task => task.Status is { State: TaskState.Running, Suspension: not { Phase: SuspensionPhase.Stopped } })
+                .ToArray();
             Assert.That(writers, Has.Length.AtMost(1));
             foreach (var copy in writers.Select(task => Cluster.State.VolumesOn(task.NodeId!.Value).Single(one => one.IsActive)))
             {

@@ -241,18 +241,6 @@ public sealed class VolumePlacementTests
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("d"));
     }
 
-    [TestCase("swarmnet.exclusive", "true")]
-    [TestCase("swarmnet.ready.tcp", "80")]
-    [TestCase("swarmnet.live.tcp", "80")]
-    public void Tasks_that_need_probes_or_fencing_avoid_older_nodes(string label, string value)
-    {
-        var db = _cluster.Create("db", Named("data"), change: spec => spec with { Labels = spec.Labels.Add(label, value) });
-        Assert.That(_cluster.ReasonOf(db), Does.Contain("swarmnet is too old on 3 nodes"));
-        _cluster.Plane.ChangeNode("b", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.ProbesAndFencing } });
-        _cluster.Run();
-        Assert.That(_cluster.NodesOf(db), Is.EqualTo("b"));
-    }
-
     [Test]
     public void The_copy_of_a_removed_global_service_is_waited_for()
     {

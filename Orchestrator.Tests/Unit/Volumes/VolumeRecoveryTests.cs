@@ -33,7 +33,7 @@ public sealed class VolumeRecoveryTests
     public void Begin()
     {
         _disks.Clear();
-        _cluster = new(Formats.Version05);
+        _cluster = new();
         _cluster.Plane.Store.CaptureSnapshot()(_emptyBackup = new());
         _db = _cluster.CreateOnA("db", Named("data"));
         StoreIdentities("abc");
@@ -545,7 +545,7 @@ public sealed class VolumeRecoveryTests
     {
         foreach (var node in nodes.Select(name => State.Nodes[$"{name}"]))
         {
-            var description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.DataSafety };
+            var description = node.Description;
             var updates = VolumeIdentities.UpdatesFor(State, node.Id, description).ToDictionary(one => one.Volume.EngineName, one => one.Identity);
             var volumes = (description.Volumes?.Volumes ?? []).Select(found => found with { Identity = updates.GetValueOrDefault(found.Name) });
             _disks[node.Key] = description with { Volumes = new() { Volumes = [.. volumes] } };

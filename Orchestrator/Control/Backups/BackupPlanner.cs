@@ -47,7 +47,7 @@ public static class BackupPlanner
         // An error is first copied to all runs (below), which cancels their workers. The group fails once those exit.
         if (members.All(member => member.Error.Length > 0))
             return members.Any(member => hasWorker(member.Id)) ? [] : changes.Fail(run.Error);
-        var error = Array.Find(members, member => member.Error.Length > 0)?.Error
+        var error = Array.Find(members, member => member.Error.Length > 0)?.Error ?? changes.OutdatedNodeError()
             ?? RunTimeouts.ErrorOf(members, now) ?? stop.BrokenLockError() ?? queue.ReasonToCancel(run, members);
         if (error is not null)
             return [.. members.Select(member => Change.Update(member with { Error = error }))];

@@ -38,11 +38,7 @@ internal sealed class BackupPreparation(
             _warnings.Add("the repository with the earlier backups was not found at "
                 + $"{run.Settings.Repository.Location}, so a new one was created. Mount its disk, or accept the new "
                 + "one with swarmnet volume backup --accept");
-        return run with // an older state format cannot store these fields
-        {
-            IsRepositoryLost = isLost && state.Format >= Formats.Version05,
-            IsOnNetworkStorage = listing.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
-        };
+        return run with { IsRepositoryLost = isLost, IsOnNetworkStorage = listing.IsOnNetworkStorage };
     }
 
     /// <summary>A repository is lost if restic had to create it although an earlier backup succeeded there, as when its
@@ -91,7 +87,7 @@ internal sealed class BackupPreparation(
     /// then gets a new lineage ID, so that this backup does not supersede the snapshot.</summary>
     private Volume MarkReplacedIfOutdated(BackupRun run, Volume volume)
     {
-        if (IsReplicatedDatabase || run.AcceptsData || state.Format < Formats.DataSafety)
+        if (IsReplicatedDatabase || run.AcceptsData)
             return volume;
         if (history.UnrecordedSnapshotOf(run.Volume) is not { } unrecorded)
             return volume;

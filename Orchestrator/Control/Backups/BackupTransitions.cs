@@ -29,8 +29,7 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
             var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
                 .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            member = member.WithWarning(result.Warning);
-            return state.Format < Formats.Version05 ? member : member with
+            return member.WithWarning(result.Warning) with
             {
                 Removed = [.. removed], Note = string.Join("; ", new[] { member.Note, result.Note }.Except([""])),
             };

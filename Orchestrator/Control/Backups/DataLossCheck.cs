@@ -13,13 +13,10 @@ internal static class DataLossCheck
 
     /// <summary>Adds the limits to a request that reads a node's copy of the volume while its tasks run.</summary>
     public static ResticStreamRequest AddTo(
-        ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
+        ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy)
     {
         var isInGroup = run.Group.Length > 0; // the volume is backed up together with others
-        var nodeKnowsGroupLimit = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
-        if (run.AcceptsData || (isInGroup && !nodeKnowsGroupLimit))
-            return request;
-        if (BaselineOf(catalog, run, copy) is not { } baseline)
+        if (run.AcceptsData || BaselineOf(catalog, run, copy) is not { } baseline)
             return request;
         // New files are normal after a volume move, and in a database replica, which may resync from its peers.
         if (run.Replica is null && !WasMovedSince(baseline, copy))

@@ -28,7 +28,6 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
 
     private BackupRun IntoEmptyCopy(Volume lost)
     {
-        options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
         if (ReplicaVolumes.IsReplicated(state, lost))
             throw StorageException.Conflict($"volume {run.Volume} belongs to a member of replicated software, so a "
                 + $"dump could overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
@@ -57,10 +56,8 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
     public static bool CanNodeStage(StateSnapshot state, Volume copy)
     {
         var node = state.Node(copy.NodeId)!.Description;
-        var isSupported =
-            state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
         var hasDriverOptions = node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 };
-        return isSupported && !hasDriverOptions && copy.IsBound; // bound: all tasks of the volume use this copy
+        return !hasDriverOptions && copy.IsBound; // bound: all tasks of the volume use this copy
     }
 
     private bool CanDatabaseStage(Volume copy, ServiceTask database)

@@ -11,7 +11,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
 
     /// <summary>The delays between readiness and the load, because a ready database may not listen yet. The long one
     /// is for an empty copy without a health check, where nothing shows that the initialization has ended.</summary>
-    /// <remarks><see cref="Assignment.MustListen"/> needs an image that declares a port, and version 0.5.</remarks>
+    /// <remarks><see cref="Assignment.MustListen"/> needs an image that declares a port.</remarks>
     private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromSeconds(30);

@@ -39,10 +39,7 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
             return "it is not a local volume without driver options";
         if (!copy.IsCreated || _users.IsMissing(copy))
             return "it is missing from its node";
-        if (HasOtherUsers(copy))
-            return "other tasks or containers use it";
-        // A leader of version 0.5 would complete or undo the load for the restored volume only.
-        return state.Format < Formats.Version06 ? "a manager runs a version before 0.6" : null;
+        return HasOtherUsers(copy) ? "other tasks or containers use it" : null;
     }
 
     /// <summary>A copy would interrupt those users, and an undo would discard their writes. Users of the restored

@@ -14,7 +14,6 @@ internal sealed class ReplicaRestorePlanner(
     public BackupRun Place(BackupRun run)
     {
         RequireDumpAndCommand(run);
-        options.RequireFormat(Formats.DataSafety, "restores into a slot template");
         var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, template)];
         if (runs.Any(other => other is { IsRestore: true, IsFinished: false }))
             throw StorageException.InUse($"volume {template} is already being restored");

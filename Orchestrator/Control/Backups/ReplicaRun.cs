@@ -37,8 +37,10 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
            select new RunningReplica(copy, task, isPrimary),
     ];
 
+    /// <summary>Those on outdated nodes are last, so that a dump fails only if no other replica can take it.</summary>
     private IEnumerable<RunningReplica> EligibleReplicas => RunningReplicas
-        .Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
+        .Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName))
+        .OrderBy(replica => state.Node(replica.Copy.NodeId)!.IsOutdated);
 
     /// <summary>Keeps restic on one node for all replicas, because a local repository may exist only there.</summary>
     /// <returns>the node of the last backup to this local folder; null if there is none, or it is not ready</returns>
@@ -57,7 +59,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         // DatabaseLineage reads these IDs in the next backup, to detect whether all copies have been replaced.
         var volumeLineageIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.LineageId);
         var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeLineageIds = [.. volumeLineageIds] };
-        return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
+        var resticNode = run.NodeId ?? ResticNodeFor(chosen.Copy);
+        OutdatedNodes.RequireNone(state, chosen.Copy.NodeId, resticNode);
+        return run with { NodeId = resticNode, Replica = selection };
     }
 
     /// <exception cref="StorageException">the chosen replica can no longer run the command</exception>
@@ -67,7 +71,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             throw StorageException.Conflict("another member became the primary: repeat the restore");
         if (!run.IsRestore && !EligibleReplicas.Any(IsChosen))
             throw NotReady(_selection.Volume);
-        return Copy!;
+        OutdatedNodes.RequireNone(state, Copy!.NodeId);
+        return Copy;
     }
 
     /// <summary>Retries a failed dump, on another replica if one should be tried. Otherwise, if the database looks

@@ -43,14 +43,11 @@ public static class RepositoryChecks
         var busy = state.All(StoredKinds.BackupRuns).Values // the locations with a backup or restore in progress
             .Where(run => !run.IsFinished && run.Phase != BackupPhase.Queued)
             .Select(run => run.Settings.Repository.Location).ToHashSet();
-        if (state.Format < Formats.Version05)
-            return []; // the result could not be stored
         return All(state).Where(repository => IsDue(repository) && CanNodeCheck(repository)
             && !busy.Contains(repository.Policy.Settings.Repository.Location));
 
         bool CanNodeCheck(UsedRepository repository) =>
-            state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true } node
-            && node.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores); // the agent can run restic check
+            state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true, IsOutdated: false };
 
         bool IsDue(UsedRepository repository) => repository.LastCheck is not { } last
             || (now - last.At).Duration() >= Interval

@@ -23,7 +23,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var mainRun = (isDump ? run : run.AsFileRestore()) with
         {
             Snapshot = snapshot.Id,
-            SnapshotAt = IsFromSameVolume && state.Format >= Formats.Version06 ? snapshot.Time : null,
+            SnapshotAt = IsFromSameVolume ? snapshot.Time : null,
             // The restored volume gets this ID for its data, so that its next backup does not report it as replaced.
             LineageId = IsFromSameVolume ? history.AcceptanceOf(run.Source).LineageIdAfterRestoreOf(snapshot) : "",
             Group = siblingRuns.Length > 0 ? run.Id : "",

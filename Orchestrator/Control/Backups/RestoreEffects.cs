@@ -11,7 +11,7 @@ public static class RestoreEffects
     /// <summary>The other volumes that the same tasks mount. A file restore also restores those that were saved in the
     /// same cold backup, which means during the same stop of the tasks.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
-        run.SkipsSiblingVolumes || run.IsDump || state.Format < Formats.DataSafety
+        run.SkipsSiblingVolumes || run.IsDump
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
@@ -45,8 +45,8 @@ public static class RestoreEffects
             risks.AddRange(RisksOfLoadIntoNewCopy(state, run, old, target));
         if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } rejection)
             risks.Add($"the volume's tasks will wait after the restore, because {rejection}");
-        var olderNodes = copies.Select(copy => CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name));
-        return risks.Concat(olderNodes.OfType<string>());
+        var outdated = copies.Select(copy => CurrentCopies.OutdatedNodeWarning(state.Node(copy.NodeId), copy.Name));
+        return risks.Concat(outdated.OfType<string>());
     }
 
     /// <summary>Whether the load of a dump may change data that a return to the old copies would not bring back: it

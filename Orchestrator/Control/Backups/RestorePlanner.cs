@@ -3,15 +3,13 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The options of a restore request. The API supplies the callbacks, which throw its exceptions.</summary>
+/// <summary>The options of a restore request. The API supplies the callback, which throws its exceptions.</summary>
 /// <param name="HasSource">the request names the volume whose backup to restore</param>
 /// <param name="HasRepository">the request names a repository, instead of using the backup policy's</param>
 /// <param name="HasCommand">the request itself, not the backup policy, supplies the command that loads a dump</param>
 /// <param name="Node">the name or id of the target node; null for the default</param>
-/// <param name="RequireFormat">throws unless the cluster has the Raft log format that the named feature needs</param>
 public sealed record RestoreOptions(
-    bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode,
-    Action<int, string> RequireFormat);
+    bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode);
 
 /// <summary>Decides how and on which node a volume is restored, and records that in a BackupRun. Pure.</summary>
 /// <remarks>The source is the volume whose backup is read, and the target is the volume that gets the data. A copy
@@ -41,6 +39,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
             throw StorageException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
         if (_targetCopies.Length > 1)
             throw StorageException.Conflict(RunTransitions.MultipleCopiesError(target));
+        OutdatedNodes.RequireNone(state, OutdatedNodes.NodesOf(_targetCopies));
         if (_targetCopies.Length == 0 && IsOnOtherStorage())
             throw StorageException.Conflict($"volume {target} has a driver or driver options, and only local volumes "
                 + "can be restored: restore into a new volume, and copy the files from there");
@@ -59,11 +58,11 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, target) is not null ? target : source;
 
     /// <summary>Step 3: only a running database can load a dump. If no service mounts the target, a temporary clone of
-    /// the source's task must load it. Clusters support this from version 0.5.</summary>
+    /// the source's task must load it.</summary>
     /// <returns>null if no clone is needed, or if there is no task to clone</returns>
     public ServiceTask? TaskToCloneForRestore(string source)
     {
-        if (state.Format < Formats.Version05 || source == target || BackupPolicy.IsTemplate(target))
+        if (source == target || BackupPolicy.IsTemplate(target))
             return null;
         var isMounted = new VolumeSiblings(state, ns).ServicesOf(target).Any();
         return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
@@ -73,8 +72,6 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     /// request names a source. Records the siblings that the caller may not restore.</summary>
     public BackupRun WithForbiddenVolumes(BackupRun run, Func<string, bool> isForbidden)
     {
-        if (state.Format < Formats.DataSafety)
-            return run; // an older state format cannot store these fields
         var siblings = new VolumeSiblings(state, ns).Transitive(target, _ => true);
         return run with
         {

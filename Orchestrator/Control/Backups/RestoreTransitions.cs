@@ -130,7 +130,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
                 changes.Volumes.Put(copy.WithLineageId(member.LineageId)); // the restored data's lineage ID
         foreach (var member in members)
             foreach (var copy in changes.Volumes.CopiesOf(RestoredVolumeOf(member)).Where(c => c.IsActive).ToList())
-                changes.Volumes.Put(copy.WithRewind(state, member.SnapshotAt, now));
+                changes.Volumes.Put(copy.WithRewind(member.SnapshotAt, now));
         var note = RollbackNote(members);
         // If the restore first dumped the data that it overwrote, the run's note already names that snapshot. That note
         // is kept, because the old copy may hold only a part of the overwritten data.
@@ -158,11 +158,11 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     }
 
     /// <summary>The volumes of a restore must be rolled back together, so the note has a command for each.</summary>
-    /// <returns>empty if no old copy is left, or if the cluster's state format cannot store a note</returns>
+    /// <returns>empty if no old copy is left</returns>
     private string RollbackNote(BackupRun[] members)
     {
         var oldCopies = members.SelectMany(member => member.PerVolume()).Select(OldCopyOf).OfType<Volume>().ToArray();
-        if (oldCopies.Length == 0 || state.Format < Formats.Version05)
+        if (oldCopies.Length == 0)
             return "";
         return $"to return to the earlier data, scale the service to 0, and run {oldCopies.ResetCommand()}";
     }

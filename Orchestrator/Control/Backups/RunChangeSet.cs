@@ -19,6 +19,10 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>The new copies into which the run is loading a database dump, the restored volume's first.</summary>
     public Volume[] LoadingCopies => [.. run.PerVolume().SelectMany(LockedCopies).Where(DumpLoads.IsLoading)];
 
+    /// <returns>null unless an outdated node would run restic, or has a volume that the group locks</returns>
+    public string? OutdatedNodeError() =>
+        OutdatedNodes.ProblemOf(state, OutdatedNodes.NodesOf(ActiveCopiesOfGroup).Prepend(run.NodeId));
+
     public ImmutableArray<Change> Wait(string reason) =>
         [.. Runs.Where(member => member.Waiting != reason)
             .Select(member => Change.Update(member with { Waiting = reason }))];
@@ -129,7 +133,7 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
         if (hasFailed && run is { Kind: RunKind.DumpInPlace, Phase: BackupPhase.Importing })
             member = member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data");
-        if (hasFailed && run.IsRestore && state.Format >= Formats.Version05)
+        if (hasFailed && run.IsRestore)
             member = member with { FailedIn = run.Phase };
         return run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
             ? member with { Downtime = now - stopped }

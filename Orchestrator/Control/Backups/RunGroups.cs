@@ -58,8 +58,6 @@ public static class RunGroups
         var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(copy);
         if (siblings.Count == 0)
             return [run];
-        if (state.Format < Formats.DataSafety)
-            return [run.WithWarning($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
         return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
 
         BackupRun RunOf(string volume) => QueuedRunOf(volume)

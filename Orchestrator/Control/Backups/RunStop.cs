@@ -43,7 +43,7 @@ internal sealed class RunStop(StateSnapshot state, BackupRun run, RunChangeSet c
         if (job is not null)
             return changes.Wait($"the job {state.NameOf(job)} is using the volume");
         var volumeLock = RunChangeSet.LockOf(run);
-        if (!run.IsRestore && state.Format >= Formats.DataSafety)
+        if (!run.IsRestore)
             volumeLock = volumeLock with { MaxDowntime = Members.Min(member => member.Settings.MaxDowntime) };
         var cause = run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy;
         var stop = VolumeLocks.Stop(state, changes.Volumes, copies, volumeLock, cause, now);
@@ -73,7 +73,7 @@ internal sealed class RunStop(StateSnapshot state, BackupRun run, RunChangeSet c
     /// <summary>Whether the tasks have begun to use another volume since the backup's group was formed.</summary>
     private bool IsBackupGroupIncomplete()
     {
-        if (run.IsRestore || state.Format < Formats.DataSafety)
+        if (run.IsRestore)
             return false;
         var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(changes.ActiveCopies(run)[0]);
         return siblings.Except(Members.Select(member => member.Volume)).Any();

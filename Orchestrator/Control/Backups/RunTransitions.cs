@@ -13,8 +13,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         null => $"node {hostname} was removed",
         { IsDown: true } => $"node {hostname} is down",
-        _ when !node.Description.Capabilities.HasFlag(AgentCapabilities.VolumeTransfers) =>
-            $"node {hostname} runs an older version of swarmnet: upgrade it",
+        { IsOutdated: true } => $"node {hostname} {node.OutdatedReason}",
         _ => null,
     };
 
@@ -44,11 +43,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>Stores <see cref="StepCall.MessagesToStore"/>.</summary>
     public ImmutableArray<Change> BeforeCall(ResticResult messages) => [Change.Update(WithMessagesOf(messages))];
 
-    private BackupRun WithMessagesOf(ResticResult result)
-    {
-        var storesNote = result.Note.Length > 0 && state.Format >= Formats.Version05;
-        return run.WithWarning(result.Warning) with { Note = storesNote ? result.Note : run.Note };
-    }
+    private BackupRun WithMessagesOf(ResticResult result) =>
+        run.WithWarning(result.Warning) with { Note = result.Note.Length > 0 ? result.Note : run.Note };
 
     private ImmutableArray<Change> AfterError(BackupRun updated, string error)
     {

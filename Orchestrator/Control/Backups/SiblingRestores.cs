@@ -20,7 +20,7 @@ internal sealed class SiblingRestores(
         if (RestoresOneVolume)
             return [];
         if (SnapshotNames.HasUnlistedSiblings(snapshot))
-            throw Error("the node cannot list all of them: upgrade it");
+            throw Error("its tags do not name all of them");
         var stillSiblings = _current.Transitive(run.Volume, SavedSiblings.ToArray().Contains); // and their siblings
         var withoutService = SavedSiblings.Where(name => IsLinkedOnlyBySnapshot(name) && SnapshotOf(name) is not null);
         return [.. stillSiblings.Union(withoutService).Select(NewRun)];
@@ -60,8 +60,6 @@ internal sealed class SiblingRestores(
 
     private BackupRun NewRun(string volume)
     {
-        if (state.Format < Formats.DataSafety)
-            throw Error("a manager runs an older version: upgrade it");
         if (run.ForbiddenVolumes.Contains(volume))
             throw Error($"you lack the host permissions of the tasks of volume {volume}");
         var listing = history.ListingOf(volume);
@@ -77,7 +75,7 @@ internal sealed class SiblingRestores(
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id, LineageId = lineageId,
-            SnapshotAt = state.Format >= Formats.Version06 ? match.Time : null,
+            SnapshotAt = match.Time,
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }

@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Backups;
 /// 1. Backups of the original data are tagged <c>lineage=A</c>. They are good.
 /// 2. An empty volume replaces it. Its backups are tagged <c>lineage=B replaces=A</c>. They are suspect.
 /// 3. A user accepts B with <c>--accept</c>, or restores a snapshot of A. Later backups are good again.
-/// A legacy snapshot, from before 0.4, has neither tag. Its snapshot ID serves as its lineage ID. A snapshot is in the
-/// ancestry if this cluster took it, or a cluster from whose backup this cluster was restored.</remarks>
+/// An older snapshot may be untagged: it has neither tag, and its snapshot ID serves as its lineage ID. A snapshot is
+/// in the ancestry if this cluster took it, or a cluster from whose backup this cluster was restored.</remarks>
 public sealed class SnapshotAcceptance
 {
     private readonly BackupOwners _owners;
@@ -31,8 +31,8 @@ public sealed class SnapshotAcceptance
                 .OrderBy(run => run.PhaseStartedAt),
         ];
         var taggedSuspect = snapshots.Where(s => SnapshotNames.ReplacedLineageIdOf(s) is not null);
-        var legacy = new SuspectLegacySnapshots(snapshots, _succeededRuns, activeCopy, _owners);
-        _suspectIds = [.. taggedSuspect.Concat(legacy.Find()).Select(s => s.Id)];
+        var untagged = new SuspectUntaggedSnapshots(snapshots, _succeededRuns, activeCopy, _owners);
+        _suspectIds = [.. taggedSuspect.Concat(untagged.Find()).Select(s => s.Id)];
         MarkEmptied();
     }
 
@@ -60,9 +60,9 @@ public sealed class SnapshotAcceptance
     {
         if (LastGood is not { } lastGood)
             return LineageIdOfMissingSnapshots(repository) ?? copy.LineageId; // the copy's ID for a first backup
-        // A legacy snapshot did not record the copy's lineage ID, so the IDs can differ for the same data.
-        var isSameLegacyData = !SnapshotNames.HasLineageId(lastGood) && StillContainsDataOf(copy, lastGood);
-        return isSameLegacyData ? copy.LineageId : SnapshotNames.LineageIdOf(lastGood);
+        // An untagged snapshot did not record the copy's lineage ID, so the IDs can differ for the same data.
+        var isSameData = !SnapshotNames.HasLineageId(lastGood) && StillContainsDataOf(copy, lastGood);
+        return isSameData ? copy.LineageId : SnapshotNames.LineageIdOf(lastGood);
     }
 
     /// <summary>After a failover, a repository in a local folder lacks the good snapshots, which are on the old node.
@@ -89,13 +89,13 @@ public sealed class SnapshotAcceptance
         }
     }
 
-    /// <summary>Whether the copy still contains the data of a legacy snapshot. The copy must have the lineage ID of the
-    /// last successful run. Without such a run, the copy must not be newer than the snapshot.</summary>
-    private bool StillContainsDataOf(Volume copy, ResticSnapshot legacy)
+    /// <summary>Whether the copy still contains the data of an untagged snapshot. The copy must have the lineage ID of
+    /// the last successful run. Without such a run, the copy must not be newer than the snapshot.</summary>
+    private bool StillContainsDataOf(Volume copy, ResticSnapshot older)
     {
         var suspectLineageIds = _snapshots.Where(IsSuspect).Select(SnapshotNames.LineageIdOf);
-        if (!_owners.IsInAncestry(legacy) || suspectLineageIds.Contains(copy.LineageId))
+        if (!_owners.IsInAncestry(older) || suspectLineageIds.Contains(copy.LineageId))
             return false;
-        return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= legacy.Time;
+        return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= older.Time;
     }
 }

@@ -54,7 +54,6 @@ public static class SnapshotNames
 
     public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
 
-    /// <summary>Sibling tags come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
     /// <param name="copy">the node's copy of the volume that is backed up; null for the cluster state</param>
     /// <param name="runs">all runs of the consistency group, including this one</param>
     public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] runs)
@@ -82,7 +81,7 @@ public static class SnapshotNames
 
     public static bool HasLineageId(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).Any();
 
-    /// <summary>A snapshot from before version 0.4 has no lineage tag, so a prefix of its own ID is used.</summary>
+    /// <summary>For a snapshot without a lineage tag, a prefix of its own ID is used.</summary>
     public static string LineageIdOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).FirstOrDefault()
         ?? snapshot.Id[..Math.Min(LineageIdLength, snapshot.Id.Length)];
 
@@ -96,7 +95,7 @@ public static class SnapshotNames
     /// <summary>The other volumes of the snapshot's consistency group, without namespace prefixes.</summary>
     public static IEnumerable<string> SiblingsOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SiblingPrefix);
 
-    /// <summary>Whether the group is larger than its sibling tags imply: agents of version 0.3 omit some.</summary>
+    /// <summary>Whether the group is larger than its sibling tags imply, as after a tag was removed.</summary>
     public static bool HasUnlistedSiblings(ResticSnapshot snapshot) =>
         GroupOf(snapshot)?.EndsWith($"/{SiblingsOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 

@@ -13,14 +13,9 @@ internal sealed class SnapshotPruning(
 
     private SnapshotRetention Retention => field ??= new(_history, RulesOf, run.PhaseStartedAt);
 
-    /// <summary>The run's node if its agent has version 0.3, otherwise null. Such an agent supports only restic's own
-    /// retention, which ignores groups, wiped volumes and the minimum age. It therefore deletes nothing.</summary>
-    private NodeDescription? OutdatedNode => state.Node(run.NodeId)?.Description is { } node
-        && !node.Capabilities.HasFlag(AgentCapabilities.DataSafety) ? node : null;
-
     public StepCall CallFor(BackupRun member)
     {
-        var expired = OutdatedNode is null ? ExpiredOf(member).Take(MaxSnapshotsToForget) : [];
+        var expired = ExpiredOf(member).Take(MaxSnapshotsToForget);
         return new(member.Settings.Repository, StepPlan.NewRequest(run, ResticOperation.Prune, member.Volume) with
         {
             Tags = SnapshotNames.OwnerTags(state.Cluster!), Forget = [.. expired.Select(item => item.Id)],
@@ -31,8 +26,6 @@ internal sealed class SnapshotPruning(
     public ResticResult AddReport(ResticResult result, BackupRun member, StepCall call)
     {
         var snapshots = _history.SnapshotsOf(member.Volume);
-        if (OutdatedNode is { } node && ExpiredOf(member).Any())
-            result = result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         var removed = snapshots.Where(item => call.Request.Forget.Contains(item.Id));
         return WarnIfEmptied(result, member) with { Snapshots = result.Snapshots.AddRange(removed) };
     }

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>One restic request. The caller adds the repository's secrets, executes it, and sets the result.</summary>
@@ -44,14 +46,18 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     /// <summary>Ends after the first failure.</summary>
     /// <exception cref="StorageException">the step cannot be executed</exception>
-    public IEnumerable<StepCall> Calls() => run.Operation() switch
+    public IEnumerable<StepCall> Calls()
     {
-        ResticOperation.List => ListGroup(ResticOperation.List).Concat(ListSiblings()),
-        ResticOperation.Prepare => ListGroup(ResticOperation.Prepare),
-        ResticOperation.Prune => Prune(),
-        ResticOperation.CopyVolume => Transfer().Concat(CopySiblings()),
-        _ => Transfer(),
-    };
+        OutdatedNodes.RequireNone(state, run.NodeId); // a new leader may get here before its planner has ended the run
+        return run.Operation() switch
+        {
+            ResticOperation.List => ListGroup(ResticOperation.List).Concat(ListSiblings()),
+            ResticOperation.Prepare => ListGroup(ResticOperation.Prepare),
+            ResticOperation.Prune => Prune(),
+            ResticOperation.CopyVolume => Transfer().Concat(CopySiblings()),
+            _ => Transfer(),
+        };
+    }
 
     internal static ResticStreamRequest NewRequest(BackupRun run, ResticOperation operation, string volume) => new()
     {

@@ -31,7 +31,7 @@ internal static class TemporaryServices
         {
             Id = new ServiceId(run.Id), Meta = ObjectMeta.New(now), Spec = spec,
             RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
-        }, state.Format < Formats.Version06 ? null : state.DefaultsOf(sourceTask));
+        }, state.DefaultsOf(sourceTask));
 
         // The target (run.Volume) replaces the backed-up volume. Other writable data becomes an anonymous volume.
         Mount Isolated(Mount mount)

@@ -48,7 +48,7 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
         request = request with { Tags = SnapshotNames.TagsOf(run, state.Cluster!, copy, group), Snapshot = run.Parent };
         if (Operation == ResticOperation.BackUpStopped) // the precopy phase read the files while tasks could write
             return request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
-        return DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
+        return DataLossCheck.AddTo(request, _catalog, run, copy);
     }
 
     private ResticStreamRequest ForRestore(ResticStreamRequest request)

@@ -15,8 +15,7 @@ internal static class FormerNodes
     /// <param name="changes">the changes to the service's tasks in the same transaction</param>
     public static IEnumerable<Change> Record(StateSnapshot state, Service service, ImmutableArray<Change> changes)
     {
-        if (state.Format < Formats.DataSafety
-            || state.ActiveTasksOf(service.Id).Any()
+        if (state.ActiveTasksOf(service.Id).Any()
             || !service.Spec.Template.AllImages().Any(PeerImage.CanBeCopied)
             || state.Revision(service.Id, service.TemplateRevision) is not { } revision)
             return [];

@@ -18,8 +18,6 @@ public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 /// <remarks>Each node lists its images in its node description. A version of an image is one digest.</remarks>
 public static class ImageCatalog
 {
-    private const string OlderNode = "the node runs an older version of swarmnet";
-
     /// <summary>Caches <see cref="HasCopies"/> by node table: every service write calls it, and it is slow.</summary>
     private static readonly ConditionalWeakTable<object, StrongBox<bool>> HasCopiesCache = [];
 
@@ -180,25 +178,22 @@ public static class ImageCatalog
             || (labels.Count > PushedImage.CollectAbove && CopiesOn(node).Count() > PushedImage.CollectAbove));
     }
 
-    /// <returns>why the node cannot serve image requests (version 0.2 and earlier cannot); null if it can</returns>
-    public static string? SkipReason(Node node) => node switch
+    /// <summary>Whether the node can send a pushed image that it reports. An outdated node can, because it may have the
+    /// only copy.</summary>
+    public static bool CanSend(Node node) => EngineProblemOf(node) is null;
+
+    /// <returns>why the node cannot serve image requests; null if it can</returns>
+    public static string? SkipReason(Node node) =>
+        EngineProblemOf(node) ?? (node.IsOutdated ? $"the node {node.OutdatedReason}" : null);
+
+    private static string? EngineProblemOf(Node node) => node switch
     {
         { IsDown: true } => "the node is down",
         { Description.Runtime.Length: 0 } => "the node has not connected yet",
         { Description.RunsContainers: false } => "the node runs tasks as processes",
-        _ when !node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel) => OlderNode,
         { Description.RuntimeError.Length: > 0 } => "the node's engine is unavailable",
         _ => null,
     };
-
-    /// <summary>Why a client may not push to the node, or null. An image private to a namespace is not pushed to a 0.3
-    /// node, where the push could reuse another namespace's layers. That node gets a copy on demand instead.</summary>
-    public static string? PushSkipReason(Node node, ImageName image) =>
-        PrivateImages.OwnerOf(image.Text) is null ? SkipReason(node) : PeerSkipReason(node);
-
-    /// <returns>null if the node can serve image requests, including those for <see cref="PeerImage"/></returns>
-    public static string? PeerSkipReason(Node node) =>
-        SkipReason(node) ?? (node.Description.EngineLabels.ContainsKey(PeerImage.SupportLabel) ? null : OlderNode);
 
     public static string? SkipReason(Node node, ImagePlatform image)
     {

@@ -21,7 +21,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             .SelectMany(revision => revision.FormerNodes);
         var sources = taskNodes.Union(formerNodes).Where(id => id != target.Id)
             .Select(id => state.Node(id)).OfType<Node>()
-            .Where(node => node.IsReady && ImageCatalog.PeerSkipReason(node) is null
+            .Where(node => node.IsReady && ImageCatalog.SkipReason(node) is null
                 && node.Description.Platform == target.Description.Platform)
             .ToList();
         if (sources.Count == 0 || !HasHostAccess(state, service))

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Control.Images;
@@ -14,8 +15,7 @@ public static class PullCredentials
     /// <returns>the X-Registry-Auth header for one of the images; empty if there is none</returns>
     public static string For(StateSnapshot state, Service service, params IEnumerable<string> images)
     {
-        // Credentials that were copied from a pull secret may be outdated, so the secret itself is read instead.
-        var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth)
+        var stored = service.RegistryAuth.Length == 0 || CopiedLogins.IsCopy(service.RegistryAuth)
             ? ""
             : RegistryCredentials.HeaderForAny(images, service.RegistryAuth);
         var names = SpecReferences.Of(service.Spec, ReferenceKind.PullSecret);
@@ -38,25 +38,10 @@ public static class PullCredentials
         orderby service.Meta.Version descending
         select RegistryCredentials.Read(header)).FirstOrDefault();
 
-    /// <summary>Version 0.3 cannot read pull secrets. While such a manager may become the leader, this copies the
-    /// secret's credentials into the service.</summary>
-    public static Service WithLegacyAuthCopy(StateSnapshot state, Service service)
-    {
-        if (IsCopy(service.RegistryAuth))
-            service = service with { RegistryAuth = "" };
-        if (state.Format >= Formats.DataSafety || HasLogin(service.RegistryAuth))
-            return service;
-        var header = For(state, service, service.Spec.Template.AllImages());
-        if (header.Length == 0 || RegistryCredentials.Read(header) is not { IsEmpty: false } credentials)
-            return service;
-        credentials.IsCopy = true;
-        return service with { RegistryAuth = credentials.ToHeader() };
-    }
+    public static Service WithLegacyAuthCopy(StateSnapshot state, Service service) => CopiedLogins.RemoveFrom(service);
 
     /// <summary>A client without credentials sends no header, or one with an empty JSON object.</summary>
     private static bool HasLogin(string header) => header is not ("" or RegistryCredentials.None);
-
-    private static bool IsCopy(string header) => header.Length > 0 && RegistryCredentials.Read(header)?.IsCopy == true;
 
     /// <summary>As with the kubelet, the key with the longest matching path wins.</summary>
     private static RegistryCredentials? FindBest(Secret[] secrets, string image)

@@ -16,10 +16,9 @@ public static class Primaries
         && !task.IsIsolated && MayHostPrimary(state.Node(node));
 
     /// <summary>A down node counts while its host responds, because a database does not fail over for a stopped daemon.
-    /// A downgraded agent would never report a demotion.</summary>
+    /// An outdated node counts too, because it keeps its tasks.</summary>
     public static bool MayHostPrimary(Node? node) =>
-        node is ({ IsDown: false } or { Status: { IsDataPathDown: false, HasLeft: false } })
-        && node.Description.Capabilities.HasFlag(AgentCapabilities.RoleProbes);
+        node is { IsDown: false } or { Status: { IsDataPathDown: false, HasLeft: false } };
 
     /// <summary>Promotions are ordered by the Raft index, because the clocks of nodes and leaders may differ.</summary>
     public static ulong PromotionIndexAfter(StateSnapshot state, ServiceTask task, TaskStatus reported)

@@ -8,11 +8,10 @@ namespace Orchestrator.Control.Safety;
 /// </summary>
 public sealed class StopPermit
 {
-    private readonly StopCause _storedCause; // Unknown until all managers run version 0.5
+    private readonly StopCause _cause;
     private readonly DateTimeOffset _now;
 
-    private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
-        (_storedCause, _now) = (state.Format >= Formats.Version05 ? cause : StopCause.Unknown, now);
+    private StopPermit(StopCause cause, DateTimeOffset now) => (_cause, _now) = (cause, now);
 
     /// <summary>Counts the stops against the disruption budgets. The caller must propose
     /// <see cref="DisruptionCheck.Preconditions"/> in the same transaction as the stops.</summary>
@@ -21,13 +20,13 @@ public sealed class StopPermit
         DisruptionCheck budgets, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
     {
         waiting = budgets.Admit(tasks, cause);
-        return waiting is null ? new(budgets.State, cause, budgets.Now) : null;
+        return waiting is null ? new(cause, budgets.Now) : null;
     }
 
     public static StopPermit Unconditional(StateSnapshot state, StopCause cause, DateTimeOffset now)
     {
         Invariant.Require(!StopRules.Of(cause).MayWait, $"a stop for {cause} passes the availability gate");
-        return new(state, cause, now);
+        return new(cause, now);
     }
 
     /// <param name="desired">Shutdown, or Remove to delete the task afterwards</param>
@@ -39,7 +38,7 @@ public sealed class StopPermit
     public ServiceTask Evict(ServiceTask task, string reason, TaskId? preemptor = null) => task with
     {
         Meta = task.Meta.Touched(_now),
-        Eviction = new Eviction { Reason = reason, At = _now, Preemptor = preemptor, StoredCause = _storedCause },
+        Eviction = new Eviction { Reason = reason, At = _now, Preemptor = preemptor, StoredCause = _cause },
     };
 
     /// <summary>Stops only the task's containers, during a backup, restore or move of its volumes.</summary>

@@ -39,6 +39,6 @@ internal static class ServiceRotation
         if (OneShotHistory.IsKept(state, service) && !StackRevisions.IsUnfinished(state, service))
             return JobDependencies.IsRolledBackUnderDependent(state, service);
         return StartConditions.HasReached(state, service, StartCondition.Completed)
-            || (OneShots.IsMigration(state, service) && LegacyOneShots.IsAbandoned(state, service));
+            || (OneShots.IsMigration(state, service) && UnheldOneShots.IsAbandoned(state, service));
     }
 }

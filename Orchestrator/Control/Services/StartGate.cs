@@ -14,7 +14,7 @@ public static class StartGate
     {
         if (OneShotWaits.DescribeAwaited(state, service) is { } oneShot && !RestartGate.IsRestart(state, service))
             return $"waiting for {oneShot}";
-        if (LegacyOneShots.HasCancelledRetry(state, service))
+        if (UnheldOneShots.HasCancelledRetry(state, service))
             return "waiting for the next deployment, because a rollback has ended the retries";
         var dependencies = ServiceOptions.DependsOn.Of(service.Spec);
         if (dependencies.IsEmpty)

@@ -76,7 +76,7 @@ public sealed class BuiltTag
     {
         if (copy.Image.Origin.Length > 0)
             return copy.Image.Origin != TagOrigins.Push;
-        // Versions before 0.6 state no origin, and 0.4 does not record its private builds either.
+        // An older copy has no origin, and a private one may be missing from the recorded builds too.
         return PrivateImages.OwnerOf(Image) is not null || copy.Tag == _privateTag
             || _state.AllNamespaces.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.BuiltImages)
                 .Any(built => built.EndsWith(copy.Name.Digest, StringComparison.Ordinal));

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Records a stack revision's images, so that a later deployment without a build can reuse them.</summary>
-/// <remarks>Pure. A rollback skips some services that run only once, and before version 0.6 every migration. After one
+/// <remarks>Pure. A rollback skips some services that run only once, in older revisions every migration. After one
 /// from v2 to v1, such a spec still has the image v2. Its <see cref="RecordedService.RolledBackImage"/> is v1,
 /// the image that was rolled back to, and that the next deployment must reuse.</remarks>
 public static class DeployedImages

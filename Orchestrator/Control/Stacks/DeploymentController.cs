@@ -21,9 +21,7 @@ public sealed class DeploymentController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
-        if (state.Format < Formats.Version05)
-            return [];
-        if (change.Keys is null || before.Format < Formats.Version05) // a full resync, or the upgrade to 0.5
+        if (change.Keys is null) // a full resync
         {
             var all = state.Services.Values.Select(KeyOf).OfType<string>()
                 .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();

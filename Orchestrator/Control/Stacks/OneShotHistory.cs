@@ -6,7 +6,7 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>The runs of one one-shot: the stored records, brought up to date with its tasks. Every reader therefore
-/// sees a run that the leader has yet to store, such as one from before the upgrade to version 0.6. Pure.</summary>
+/// sees a run that the leader has yet to store. Pure.</summary>
 public sealed class OneShotHistory(StateSnapshot state, Service service)
 {
     private const int MaxRuns = 10;
@@ -32,8 +32,8 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     public static bool IsKept(StateSnapshot state, Service service) => MayBeKept(state, service.Spec)
         && (service.IsHeld || OneShots.IsDeclared(service.Spec) || OneShots.DependentsOf(state, service).Any());
 
-    public static bool MayBeKept(StateSnapshot state, ServiceSpec spec) => state.Format >= Formats.Version06
-        && OneShots.RunsToCompletion(spec) && !ServiceOptions.Schedule.IsSet(spec)
+    public static bool MayBeKept(StateSnapshot state, ServiceSpec spec) =>
+        OneShots.RunsToCompletion(spec) && !ServiceOptions.Schedule.IsSet(spec)
         && !spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
     public static bool HasNoReplicas(StateSnapshot state, Service service) =>
@@ -111,7 +111,7 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
             Revision = service.Job?.Newest?.Revision ?? service.TemplateRevision,
             JobRun = service.Job?.LastRun ?? 0,
             Files = KnownFilesAfter(last),
-            IsAbandoned = service.OneShot is null && LegacyOneShots.IsAbandoned(state, service),
+            IsAbandoned = service.OneShot is null && UnheldOneShots.IsAbandoned(state, service),
         };
         var createdAt = TasksOf(run).Where(task => task.IsDesiredToRun())
             .Min(task => (DateTimeOffset?)task.Meta.CreatedAt);

@@ -167,7 +167,7 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
                 && OneShotVersions.IsRolledBack(old)))
         .Select(dependent => $"{dependent.Spec.Name} gets a new image").FirstOrDefault();
 
-    /// <summary>Clients before version 0.6 raise the counter. More replicas need a run too.</summary>
+    /// <summary><c>service update --force</c> raises the counter. More replicas need a run too.</summary>
     private bool IsForced() => _old is not null && (_old.Spec.Template.ForceUpdate != oneShot.Spec.Template.ForceUpdate
         || (!oneShot.Spec.Mode.IsJob && before.ReplicasOf(_old) < after.ReplicasOf(oneShot)));
 

@@ -40,7 +40,7 @@ public static class OneShotWaits
     /// <summary>Adds the same wait to the changes of a single service's update, as by a deploy webhook.</summary>
     public static ImmutableArray<Change> AddTo(StateSnapshot state, Service old, ImmutableArray<Change> changes)
     {
-        if (state.Format < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
+        if (StackObjects.StackOf(old) is not { } stack
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
         foreach (var change in ForDeployment(state.In(old.Namespace), after.In(old.Namespace), stack))

@@ -10,7 +10,7 @@ public static class RequiredUploads
     /// </summary>
     /// <param name="requested">its deployment names the services that are to get files</param>
     public static ImmutableArray<string> ToStore(StateSnapshot state, StackRevision requested) =>
-        state.Format < Formats.Version06 || requested.Deployment is not { } deployment
+        requested.Deployment is not { } deployment
             ? []
             : [.. deployment.UploadServices.Distinct()
                 .Where(name => state.ServiceNamed(name)?.Spec.Template.HasUploads() == true)];

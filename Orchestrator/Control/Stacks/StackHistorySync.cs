@@ -41,7 +41,7 @@ public static class StackHistorySync
     public static StateSnapshot Simulate(ReconcileContext context, string stack)
     {
         var state = context.State;
-        if (state.Format < Formats.Version05 || new StackRevisions(state, stack).Unfinished is not null)
+        if (new StackRevisions(state, stack).Unfinished is not null)
             return state;
         return StateStore.After(state, new() { Changes = Sync(context, stack) }, out _)!.In(state.Scope!);
     }

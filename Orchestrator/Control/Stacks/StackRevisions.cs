@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Stacks;
 /// <remarks>Normally a revision has a <c>Deployment</c>, which tracks its rollout and outcome. Three kinds are special:
 /// - An external revision records changes that were made outside a deployment, as by <c>service update</c>.
 /// - An unfinished revision has no snapshot yet, because a client is still sending its changes one by one.
-/// - A legacy revision, from version 0.4, has no <c>Deployment</c>. See <see cref="LegacyRevisions"/>.</remarks>
+/// - An untracked revision is an older record without a <c>Deployment</c>. See <see cref="UntrackedRevisions"/>.
+/// </remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
 {
@@ -35,11 +36,11 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     internal IEnumerable<StackRevision> Finished => All.Where(revision => !revision.IsUnfinished);
 
-    internal LegacyRevisions Legacy => new(state, All);
+    internal UntrackedRevisions Untracked => new(state, All);
 
-    /// <summary>Unlike the revision's own flag, this includes a legacy failure that is not stored yet.</summary>
+    /// <summary>Unlike the revision's own flag, this includes an inferred failure that is not stored yet.</summary>
     public bool HasFailed(StackRevision revision) =>
-        revision.HasFailed || (Legacy.HasOpenOutcome(revision) && Legacy.HasFailedUpdate(revision));
+        revision.HasFailed || (Untracked.HasOpenOutcome(revision) && Untracked.HasFailedUpdate(revision));
 
     /// <summary>Whether a client is still sending the changes of the service's stack one by one.</summary>
     public static bool IsUnfinished(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } name
@@ -65,13 +66,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>Returns a copy of the revision that holds the stack's current objects and images.</summary>
     public StackRevision Snapshot(StackRevision revision)
     {
-        var snapshot = WithCurrentObjects(revision);
-        var last = Finished.LastOrDefault();
-        if (state.Format >= Formats.Version05)
-            snapshot = DeployedImages.Record(snapshot, last, All);
-        if (state.Format >= Formats.Version06)
-            snapshot = snapshot with { TagBaselines = TagBaselines.OfNewest([.. All, snapshot]) };
-        return snapshot;
+        var snapshot = DeployedImages.Record(WithCurrentObjects(revision), Finished.LastOrDefault(), All);
+        return snapshot with { TagBaselines = TagBaselines.OfNewest([.. All, snapshot]) };
     }
 
     internal StackRevision ExternalSnapshot(DateTimeOffset now) => Snapshot(new()
@@ -80,10 +76,10 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         IsExternal = true,
     });
 
-    /// <summary>The finished revisions, for a caller that adds another one. A legacy revision's failure must be stored
-    /// now, because the services will no longer show it.</summary>
+    /// <summary>The finished revisions, for a caller that adds another one. An untracked revision's failure must be
+    /// stored now, because the services will no longer show it.</summary>
     internal List<StackRevision> FinishedWithFailureMarked(DateTimeOffset now) =>
-        [.. Finished.Select(revision => Legacy.WithFailureMarked(revision, now))];
+        [.. Finished.Select(revision => Untracked.WithFailureMarked(revision, now))];
 
     /// <summary>Whether the stack differs from its last finished revision. Objects that are about to be pruned,
     /// automatic rollbacks and the removal of expired jobs do not count.</summary>
@@ -99,7 +95,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
         bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
             ? ServiceOptions.TimeToLive.IsSet(service.Spec)
-            : Legacy.WasRolledBack(service);
+            : Untracked.WasRolledBack(service);
     }
 
     /// <summary>Returns the writes that replace the stored history with these revisions, minus expired ones.</summary>

@@ -40,11 +40,8 @@ public sealed class StepwiseRevisions(StateSnapshot state, string stack)
             history[^1] = WithRollout(last with { HasFailed = false, Services = snapshot.Services });
         return _stored.ChangesToStore(history);
 
-        // A rollout is tracked in a Deployment record, which managers of version 0.4 cannot store.
-        StackRevision WithRollout(StackRevision revision) => state.Format < Formats.Version05
-            ? revision
-            : DeploymentLifecycle.WithDeployment(
-                revision, history.FindAll(other => other.Number < revision.Number), request.Meta.CreatedAt);
+        StackRevision WithRollout(StackRevision revision) => DeploymentLifecycle.WithDeployment(
+            revision, history.FindAll(other => other.Number < revision.Number), request.Meta.CreatedAt);
     }
 
     /// <summary>The history on which a new command builds: the finished revisions, followed by a revision for any later
@@ -58,7 +55,7 @@ public sealed class StepwiseRevisions(StateSnapshot state, string stack)
         var added = interrupted is null ? _stored.ExternalSnapshot(now) : _stored.Snapshot(interrupted);
         var isInterruptedDeploy = interrupted is not null && !IsRollback(interrupted);
         // An interrupted deploy always counts as failed. Otherwise the services decide, as nothing tracks this rollout.
-        var hasFailed = isInterruptedDeploy || _stored.Legacy.HasFailedUpdate(added);
+        var hasFailed = isInterruptedDeploy || _stored.Untracked.HasFailedUpdate(added);
         return [.. history, hasFailed ? added with { HasFailed = true } : added];
     }
 

@@ -34,7 +34,7 @@ public static class TagBaselines
     private static bool IsBuildOf(StackRevision revision, string image) =>
         revision.BuiltImages.Contains(image) || PrivateImages.OwnerOf(image) is not null;
 
-    /// <summary>Stepwise commands and versions before 0.6 store no baseline, so only their time is known.</summary>
+    /// <summary>Stepwise commands and older revisions have no baseline, so only their time is known.</summary>
     private static void AddEstimates(
         Dictionary<string, TagBaseline> baselines, HashSet<string> seen, StackRevision revision)
     {

@@ -9,6 +9,7 @@ public static class VolumeAdoption
 {
     /// <summary>Each replica keeps the copy on the node where it last ran. Copies on its earlier nodes are recorded as
     /// stale: their data is kept, but no task mounts them.</summary>
+    /// <remarks>No record stores a generation, because the time when its copy became active is unknown.</remarks>
     public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
     {
         var changeSet = new VolumeChangeSet(state, now);
@@ -20,7 +21,8 @@ public static class VolumeAdoption
             orderby task.IsDesiredToRun() descending, task.Meta.CreatedAt descending
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
-            Adopt(state, changeSet, task, mount);
+            if (RecordFor(state, changeSet, task, mount) is { } record)
+                changeSet.PutKeepingGeneration(record);
         // If a volume is bound to one node now, then any other node where its tasks have run has an outdated copy.
         foreach (var (task, mount) in uses)
         {
@@ -28,21 +30,23 @@ public static class VolumeAdoption
                 continue;
             var copies = changeSet.CopiesOf(mount.Name);
             if (copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
-                changeSet.Put(changeSet.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
+                changeSet.PutKeepingGeneration(
+                    changeSet.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
         }
         // Also record where each replica last ran, to locate data outside volumes, such as bind mounts.
         var newestFirst = state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt);
         return changeSet.Changes.Concat(PlacementRecords.AfterStatuses(state, newestFirst, now));
     }
 
-    /// <summary>Records the copy on the task's node, unless the task's replica already has a copy.</summary>
-    internal static void Adopt(StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, VolumeMount mount)
+    /// <returns>the record of the copy on the task's node; null if the task's replica already has a copy</returns>
+    internal static Volume? RecordFor(
+        StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, VolumeMount mount)
     {
         var slot = VolumeMounts.SlotOf(state, task);
         if (state.Node(task.NodeId!.Value) is not { } node || state.Service(task.ServiceId) is not { } service)
-            return;
+            return null;
         if (!mount.IsLocalOn(node) || (slot is not null && changeSet.OfSlot(mount.Name, slot) is not null))
-            return;
+            return null;
         var volume = changeSet.ActiveOn(mount.Name, node.Id) ?? changeSet.New(mount.Name, node, task.Key) with
         {
             IsCreated = true,
@@ -50,6 +54,6 @@ public static class VolumeAdoption
             IsPerNode = VolumeMounts.IsSharedByReplicas(service.Spec, mount.Mount)
                 || changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound),
         };
-        changeSet.Put(slot is null ? volume : volume with { Slots = volume.Slots.Add(slot) });
+        return slot is null ? volume : volume with { Slots = volume.Slots.Add(slot) };
     }
 }

@@ -54,10 +54,8 @@ internal sealed class ActiveCopyMerger(
             && changeSet.CopiesOf(copy.Name).Any(stored => WasReset(stored) && stored.Generation > copy.Generation);
     }
 
-    /// <summary>A pending removal may belong to an older volume with the same name, so the IDs must match. Until the
-    /// cluster is upgraded to version 0.5, any pending removal counts.</summary>
-    private bool IsRemovalOf(Volume stored, Volume copy) =>
-        stored.RemovalId.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
+    /// <summary>A pending removal may belong to an older volume with the same name, so the IDs must match.</summary>
+    private static bool IsRemovalOf(Volume stored, Volume copy) => stored.RemovalId.Length > 0 && stored.Id == copy.Id;
 
     /// <summary>A reset marks an existing record as stale, so the generation is not older than the record. An older
     /// generation comes from a node's report, and a failover may have made that copy stale.</summary>

@@ -57,11 +57,10 @@ public static class CurrentCopies
         };
     }
 
-    /// <returns>a warning if the node predates version 0.4, and so would mount a stale copy; otherwise null</returns>
-    public static string? OlderNodeWarning(Node? node, string name) =>
-        node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.DataSafety)
-            ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
-                + "the current copy: upgrade the node"
+    /// <returns>a warning if the node is outdated, and so may mount a stale copy; otherwise null</returns>
+    public static string? OutdatedNodeWarning(Node? node, string name) =>
+        node is { Description.RunsContainers: true, IsOutdated: true }
+            ? $"docker run -v {name} may mount a stale copy, because {OutdatedNodes.Describe(node)}"
             : null;
 
     /// <returns>why the node must not mount its active copy now; empty if it may</returns>

@@ -6,11 +6,12 @@ public static class DeletedVolumes
 {
     /// <summary>The IDs of the records that would end with the node's Docker volumes, by the volumes' names.</summary>
     /// <remarks>A record stays if a stale copy exists, because the user must then choose between that and an empty
-    /// volume. It also stays if the deleted volume only had the name of a missing copy.</remarks>
+    /// volume. It also stays if the deleted volume only had the name of a missing copy, or if the node is
+    /// outdated, and so gets no removal request to confirm.</remarks>
     /// <param name="before">the state before the deletion</param>
     public static ImmutableSortedDictionary<string, string> RecordsOn(StateSnapshot before, Node node)
     {
-        if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
+        if (node.IsOutdated || !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
             return StringMap.Empty;
         var users = new VolumeUsers(before);
         return StringMap.Empty.SetItems(

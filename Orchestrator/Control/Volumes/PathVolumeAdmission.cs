@@ -4,7 +4,7 @@ using Orchestrator.Control.Stacks;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Rejects a bind mount that would hide a stack's data. swarmnet stores a relative path (<c>./data</c>) in a
-/// volume or an uploaded secret, but Docker's client and releases before 0.4 send it as a bind mount. Pure.</summary>
+/// volume or an uploaded secret, but Docker's client sends it as a bind mount. Pure.</summary>
 public static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
@@ -40,7 +40,7 @@ public static class PathVolumeAdmission
             var hidden = upload?.Name ?? CandidateNames(stack, bind.Source).FirstOrDefault(IsStored);
             if (hidden is not null)
                 throw StorageException.Conflict($"the bind mount of {bind.Source} would hide the files that stack "
-                    + $"{stack} keeps in {hidden}: deploy with swarmnet 0.4 or later");
+                    + $"{stack} keeps in {hidden}: deploy with swarmnet stack deploy");
         }
 
         // The name is referenced by a service, or is a volume that has data on some node.
@@ -72,7 +72,7 @@ public static class PathVolumeAdmission
                 && !mounts.Any(mount => mount.Source == volume.Source)
                 && mounts.Any(mount => mount.Type == MountType.Bind && mount.Target.TrimEnd('/') == volume.Target))
                 throw StorageException.Conflict($"the data of {path} is in volume {volume.Source}, and a bind mount "
-                    + $"at {volume.Target} would hide it: deploy with swarmnet 0.4 or later. To use the bind mount "
+                    + $"at {volume.Target} would hide it: deploy with swarmnet stack deploy. To use the bind mount "
                     + $"instead, first run: swarmnet service rm {old.Name}{Namespaces.Flag(old.Namespace)}");
     }
 }

@@ -14,6 +14,14 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             .OrderBy(node => node.IsDown).ThenByDescending(node => node.Meta.Version),
     ];
 
+    /// <summary>Outdated nodes from before the last restore that cannot list their volumes. Their report is empty, but
+    /// they may have a volume that is newer than the backup.</summary>
+    private Node[] SilentNodes => field ??= state.Cluster?.Restores is not [.., var lastRestore] ? [] :
+    [
+        .. state.Nodes.Values.Where(node => node.Meta.CreatedAt <= lastRestore.At && node.Description.RunsContainers
+            && !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes) && node.IsOutdated),
+    ];
+
     private HashSet<string> ReportedHosts => field ??=
     [
         .. state.Nodes.Values.Where(node => node.IsReady && !LacksReport(node))
@@ -68,6 +76,9 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
                 ? $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}"
                 : reason;
         }
+        if (copies.Count == 0 && Array.Find(SilentNodes, silent => !MayIgnore(silent, copies, failsOver)) is { } old)
+            return $"volume {EngineNames.DisplayName(name)} may be on node {old.Description.Hostname}, which has not "
+                + $"reported its volumes since the cluster was restored, and {old.OutdatedReason}";
         return UnrecordedVolumes.Contains(name)
             ? $"a copy of volume {EngineNames.DisplayName(name)} is being added"
             : null;

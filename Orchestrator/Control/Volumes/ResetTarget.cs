@@ -71,8 +71,5 @@ internal sealed class ResetTarget(StateSnapshot state, Node node, Volume newReco
         return [.. _recorded.UnionBy([unrecorded], copy => copy.EngineName).Where(Exists)];
     }
 
-    /// <summary>Version 0.2 and earlier report no inventory, so the volume is assumed to exist.</summary>
-    private bool Exists(Volume copy) => node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes)
-        ? node.Description.Volumes?.Find(copy.EngineName) is { IsLocal: true }
-        : node.Description.RunsContainers;
+    private bool Exists(Volume copy) => node.Description.Volumes?.Find(copy.EngineName) is { IsLocal: true };
 }

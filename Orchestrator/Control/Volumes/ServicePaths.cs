@@ -56,7 +56,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
     }
 
     /// <param name="absolute">more paths that pin the service if mounted, as in <see cref="NodesWithContent"/></param>
-    /// <param name="existing">as in <see cref="ExistingPaths"/>; clients before version 0.6 send none</param>
+    /// <param name="existing">as in <see cref="ExistingPaths"/>; optional</param>
     public ServicePaths WithAbsolutePaths(
         IReadOnlyDictionary<string, IReadOnlyList<string>> absolute,
         IReadOnlyDictionary<string, IReadOnlyList<string>>? existing)

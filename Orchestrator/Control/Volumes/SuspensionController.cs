@@ -45,15 +45,15 @@ public sealed class SuspensionController : IController
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
         var volumesLeft = Suspensions.CopiesOf(state, task);
-        // The task cannot resume if one of its volumes was replaced or removed, or if the agent was downgraded.
-        if (volumesLeft.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
+        // The task cannot resume if one of its volumes was replaced or removed, or if its node was removed.
+        if (volumesLeft.Length < suspension.Volumes.Length || node is null)
             return StopPermit.Unconditional(state, StopCause.VolumeCutover, now).Evict(task, suspension.Reason);
         var locks = volumesLeft.Select(copy => copy.Lock).OfType<VolumeLock>().Where(item => item.StopsTasks).ToArray();
         if (locks.Length > 0)
             return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);
         // Resume only after the node has begun the suspension. Until then, the task looks ready but may be stopping.
         var hasNodeBegun = suspension.PhaseIn(task.Status) is not null;
-        return hasNodeBegun || node!.IsDown ? StopPermit.Resume(task, now) : null;
+        return hasNodeBegun || node.IsDown ? StopPermit.Resume(task, now) : null;
     }
 
     /// <returns>the task with a longer lease; null if no renewal is due, or the downtime limit allows none</returns>

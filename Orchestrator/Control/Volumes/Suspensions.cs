@@ -13,8 +13,8 @@ public static class Suspensions
     /// <summary>A node resumes a task this long after the last renewal. That allows for a leader election.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
 
-    /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is older than
-    /// version 0.4, are evicted instead.</summary>
+    /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is down, are
+    /// evicted instead. The caller has checked for <see cref="OutdatedNodes"/>.</summary>
     public static ImmutableArray<Change> StopMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit permit, DateTimeOffset now)
     {
@@ -55,9 +55,6 @@ public static class Suspensions
         task is { Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
         && !task.Status.State.IsTerminal();
 
-    public static bool AreSupportedBy(Node? node) =>
-        node is not null && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety); // version 0.4 or later
-
     /// <summary>The copies that the task was suspended for, except those that are stale or being removed.</summary>
     public static Volume[] CopiesOf(StateSnapshot state, ServiceTask task) =>
     [
@@ -74,9 +71,8 @@ public static class Suspensions
             .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);
 
     private static bool CanSuspend(StateSnapshot state, ServiceTask task) =>
-        state.Format >= Formats.DataSafety // all managers run version 0.4 or later
-        && task.Desired == TaskState.Running && KeepsSlot(task) && HasStarted(task)
-        && state.Node(task.NodeId!.Value) is { IsDown: false } node && AreSupportedBy(node);
+        task.Desired == TaskState.Running && KeepsSlot(task) && HasStarted(task)
+        && state.Node(task.NodeId!.Value) is { IsDown: false };
 
     /// <summary>The main container has run, so a pod's init containers are done.</summary>
     private static bool HasStarted(ServiceTask task) => task.Status

@@ -10,8 +10,6 @@ internal static class Tombstones
     public static Change[] Add(
         StateSnapshot state, VolumeChangeSet changeSet, string name, string removalId, DateTimeOffset now)
     {
-        if (state.Format < Formats.Version05)
-            return [];
         Node[] nodes =
         [
             .. new PendingReports(state, now).UnreportedNodes,

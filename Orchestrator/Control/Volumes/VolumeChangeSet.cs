@@ -52,8 +52,6 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
 
     public Volume WithNextGeneration(Volume volume)
     {
-        if (state.Format < Formats.DataSafety)
-            return volume; // the cluster's state format is too old to store a generation
         var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
         var highest = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
         return volume.WithGeneration(Math.Max(now.ToUnixTimeMilliseconds(), highest + 1));

@@ -26,8 +26,8 @@ public static class VolumeFailover
     public static bool IsPinnedByData(StateSnapshot state, ServiceTask task) =>
         LocalData.KindOf(state, task) == LocalDataKind.Pinned && Of(state, task.ServiceId) == FailoverPolicy.Never;
 
-    public static bool IsClusterDefault(StateSnapshot state) => state.Format < Formats.Volumes
-        || ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);
+    public static bool IsClusterDefault(StateSnapshot state) =>
+        ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);
 
     /// <param name="node">null: it was removed</param>
     public static bool IsLost(Node? node) =>

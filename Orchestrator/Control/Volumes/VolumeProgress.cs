@@ -9,8 +9,6 @@ public static class VolumeProgress
 {
     public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> reported, DateTimeOffset now)
     {
-        if (state.Format < Formats.Volumes)
-            return [];
         var volumes = new VolumeChangeSet(state, now);
         var endedNow = new HashSet<TaskId>();
         foreach (var task in reported)
@@ -34,8 +32,9 @@ public static class VolumeProgress
         {
             // The task was placed just before the cluster began to track volumes, so its copy is recorded now.
             // A copy that is stale or being removed, on any node, shows that the volume is tracked already.
-            if (hasStarted && volumes.CopiesOf(mount.Name).All(other => other.IsActive))
-                VolumeAdoption.Adopt(state, volumes, task, mount);
+            if (hasStarted && volumes.CopiesOf(mount.Name).All(other => other.IsActive)
+                && VolumeAdoption.RecordFor(state, volumes, task, mount) is { } adopted)
+                volumes.Put(adopted);
             return;
         }
         if (!copy.IsCreated && HasCreatedContainer(task)) // Docker creates the volume with the container

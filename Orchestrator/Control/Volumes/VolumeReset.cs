@@ -31,6 +31,8 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
     public IEnumerable<Change> ToCopyOn(Node node, string chosen)
     {
         VolumeErrors.RequireUnlocked(state.CopiesOf(name));
+        if (node.IsOutdated) // even if it is down, because no task could start there
+            throw StorageException.Conflict(OutdatedNodes.Describe(node));
         var target = new ResetTarget(state, node, _changeSet.New(name, node, requestId)).Require(chosen);
         var hasCopyPerReplica = !_active.Any(copy => copy.IsBound) && _active.Any(copy => !copy.Slots.IsEmpty);
         var replaced = CopiesReplacedBy(target, becomesBound: !hasCopyPerReplica);
@@ -42,7 +44,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))], // takes over their replicas
         };
         if (target.IsStale) // its generation is the time when it became stale
-            activated = activated.WithRewind(state, DateTimeOffset.FromUnixTimeMilliseconds(target.Generation), now);
+            activated = activated.WithRewind(DateTimeOffset.FromUnixTimeMilliseconds(target.Generation), now);
         // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). The user's
         // choice must win there, so the target gets a new generation even if it was active already.
         var newest = _changeSet.WithNextGeneration(activated);
@@ -59,6 +61,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         var nodes = state.Nodes.Values.Where(host => host.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
         if (nodes.Count == 0)
             throw VolumeErrors.NotFound(name);
+        OutdatedNodes.RequireNone(state, nodes.Select(node => (NodeId?)node.Id));
         foreach (var node in nodes)
             _changeSet.Put(_changeSet.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
     }
@@ -86,6 +89,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
 
     private void MarkStaleOrThrowIfInUse(Volume[] copies)
     {
+        OutdatedNodes.RequireNone(state, OutdatedNodes.NodesOf(copies));
         var running = copies.SelectMany(_users.UsersOf)
             .Where(task => task.Status.State is TaskState.Starting or TaskState.Running
                 && state.Node(task.NodeId!.Value) is { IsDown: false })

@@ -6,10 +6,8 @@ internal static class VolumeRewinds
     private const int MaxKept = 10;
 
     /// <param name="to">the time of the earlier state; null if the data is that of another volume</param>
-    public static Volume WithRewind(this Volume copy, StateSnapshot state, DateTimeOffset? to, DateTimeOffset now)
+    public static Volume WithRewind(this Volume copy, DateTimeOffset? to, DateTimeOffset now)
     {
-        if (state.Format < Formats.Version06)
-            return copy;
         var rewind = new VolumeRewind { At = now, To = to ?? DateTimeOffset.MinValue };
         // A rewind that goes back at least as far covers an earlier one.
         var earlier = copy.Rewinds.Where(other => other.To < rewind.To);

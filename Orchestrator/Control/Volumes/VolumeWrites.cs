@@ -36,6 +36,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         var references = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         if (copies.Select(references.RejectionFor).FirstOrDefault(text => text is not null) is { } inUseError)
             throw StorageException.InUse(inUseError);
+        // An outdated node gets no removal request, even after it has returned from being down.
+        if (copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(host => host?.IsOutdated == true) is { } old)
+            throw StorageException.Conflict($"cannot remove volume {_displayName}: {OutdatedNodes.Describe(old)}");
         foreach (var copy in copies.Where(copy => copy.RemovalId.Length == 0))
             RequestRemoval(copy);
         // After a cluster restore, nodes may have copies that the state does not list. Tombstones delete those too.
@@ -64,8 +67,8 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             _changeSet.Delete(copy);
         else if (host.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
             _changeSet.Put(WithRemovalRequest(copy, requestId));
-        else // version 0.2 or earlier
-            throw StorageException.Conflict($"volume {_displayName} is on node {copy.Hostname}, which cannot "
-                + "remove volumes: it needs this version of swarmnet");
+        else
+            throw StorageException.Conflict(
+                $"volume {_displayName} is on node {copy.Hostname}, whose runtime cannot remove volumes");
     }
 }

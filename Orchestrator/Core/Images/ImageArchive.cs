@@ -147,7 +147,7 @@ public sealed class ImageArchive(Stream tar)
     private ArchiveRange Require(string path) =>
         Find(path) ?? throw new InvalidDataException($"it lacks the file {Quote(path)}");
 
-    /// <summary>Follows links: the legacy layout stores a repeated layer as a link to its first copy.</summary>
+    /// <summary>Follows links: Docker's own layout stores a repeated layer as a link to its first copy.</summary>
     private ArchiveRange? Find(string path)
     {
         path = Normalize("", path);

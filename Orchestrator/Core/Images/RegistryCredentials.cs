@@ -31,9 +31,9 @@ public sealed class RegistryCredentials
     [JsonPropertyName("serveraddress")]
     public string? Server { get; init; }
 
-    /// <summary>True for a copy of a pull secret, which a leader before version 0.4 cannot read itself.</summary>
+    /// <summary>True for a copy of a pull secret. Only older records of services have one.</summary>
     [JsonPropertyName("copy")]
-    public bool? IsCopy { get; set; }
+    public bool? IsCopy { get; init; }
 
     [JsonIgnore]
     public bool IsEmpty => string.IsNullOrEmpty(User) && string.IsNullOrEmpty(IdentityToken)

@@ -69,8 +69,7 @@ internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSe
         if (stale is null)
             return NewCopy(task, name, node);
         // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
-        var clusterStoresDataIds = state.Format >= Formats.Pods; // the state format version that added the field
-        var dataId = clusterStoresDataIds ? WithUnusedId(task, name, node).Id : "";
+        var dataId = WithUnusedId(task, name, node).Id;
         // Clearing IsCreated lets the agent create the Docker volume again if it is gone.
         return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = dataId };
     }

@@ -25,8 +25,6 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private PreferredNodes Preferred => field ??= new(state, History, _dependents, _untracked);
 
-    private bool ClusterStoresVolumes => state.Format >= Formats.Volumes; // false while a manager runs an old version
-
     /// <summary>Whether local data may affect the placement: the service's own, or that of another service with which
     /// it must share a node, because one uses the other's network or volumes.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
@@ -46,7 +44,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         var (withData, nodesToShare) = (new List<VolumeLocation>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
-            var volume = ClusterStoresVolumes ? Finder.Locate(task, mount, policy) : LocationFromHistory(task, mount);
+            var volume = Finder.Locate(task, mount, policy);
             if (volume.Nodes.Any(node => !FailsOverFrom(node.Id, task, policy)))
                 withData.Add(volume);
             else // the task has no data in this volume yet, or leaves it behind
@@ -60,7 +58,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     }
 
     /// <summary>Whether the slot has never run, and mounts a local volume that has no copy yet.</summary>
-    public bool HasNewVolume(ServiceTask task) => ClusterStoresVolumes && History.LastTaskOf(task) is null
+    public bool HasNewVolume(ServiceTask task) => History.LastTaskOf(task) is null
         && VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0);
 
@@ -68,16 +66,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public ImmutableArray<Volume> Bind(ServiceTask task, Node node)
     {
         _untracked.Place(task, node.Id);
-        return ClusterStoresVolumes
-            ? [.. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>()]
-            : [];
+        return [.. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>()];
     }
-
-    /// <summary>Managers before version 0.3 store no volumes, so only the task history shows the node.</summary>
-    private VolumeLocation LocationFromHistory(ServiceTask task, VolumeMount mount) =>
-        VolumeMounts.IsLocal(mount.Mount) && state.Node(History.LastTaskOf(task)?.NodeId) is { } node
-            ? VolumeLocation.On(mount.Name, [node])
-            : VolumeLocation.On(mount.Name, []);
 
     private VolumeLocation? RequiredBindMounts(ServiceTask task, ServiceSpec spec, FailoverPolicy policy)
     {

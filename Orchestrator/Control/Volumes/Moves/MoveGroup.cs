@@ -42,8 +42,9 @@ public sealed class MoveGroup
     {
         null => $"node {hostname} was removed from the cluster",
         { IsReady: false } => $"node {hostname} is {node.Status.State.Name()}",
-        _ when !node.Description.Capabilities.HasFlag(AgentCapabilities.VolumeTransfers | AgentCapabilities.Volumes) =>
-            $"node {hostname} cannot move volumes: upgrade its swarmnet",
+        { IsOutdated: true } => $"node {hostname} {node.OutdatedReason}",
+        _ when !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes) =>
+            $"the runtime of node {hostname} has no volumes",
         _ => null,
     };
 

@@ -54,8 +54,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         if (move.IsCancelRequested || IsDrainCancelled())
             return End(VolumeMovePhase.Cancelled, "");
         // Permanent failures are checked before the interruptions, which are retried.
-        if (LostCopyError() is { } lost)
-            return Fail(lost);
+        if ((LostCopyError() ?? OutdatedNodes.ProblemOf(state, move.Source, move.Target)) is { } permanent)
+            return Fail(permanent);
         if (transfer is { Error: { } error })
             return transfer.IsFatal ? Fail(error) : Interrupt(error);
         if (Array.Find(Nodes, node => node.IsDown) is { } down)

@@ -25,7 +25,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The value of restic's <c>--host</c>, which identifies the volume that a snapshot belongs to.</summary>
     [Key(3)] public string Host { get; init; } = "";
 
-    /// <summary>The tags of a new snapshot. In a prune, retention applies only to snapshots with these tags.</summary>
+    /// <summary>The tags of a new snapshot. A prune removes only the precopies with these tags.</summary>
     [Key(4)] public ImmutableArray<string> Tags { get; init; } = [];
 
     [Key(5)] public VolumeReference? Volume { get; init; }
@@ -39,13 +39,13 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Files modified since this time (node clock) are reread, even if they look unchanged.</summary>
     [Key(8)] public DateTimeOffset? RereadSince { get; init; }
 
-    /// <summary>Sent instead of <see cref="Forget"/> by managers older than 0.4.</summary>
+    /// <summary>Always empty, and only sent because a peer may read it. See <see cref="Forget"/>.</summary>
     [Key(9)] public BackupRetention Retention { get; init; } = new();
 
     /// <summary>The operation fails after this long without progress; zero for the heartbeat timeout.</summary>
     [Key(10)] public TimeSpan StallLimit { get; init; }
 
-    /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentCapabilities.DataSafety"/>.</summary>
+    /// <summary>The IDs for <c>restic forget</c>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
     /// <summary>When the volume last had data; null skips the wipe check, which detects that a volume was emptied and

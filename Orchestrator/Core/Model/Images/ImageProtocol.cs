@@ -68,7 +68,7 @@ public sealed record ImageReply
 
     [Key(4)] public ImmutableArray<string> Removed { get; init; } = [];
 
-    /// <summary>For a probe: the engine has the pushed image itself. Nodes before version 0.6 never say so.</summary>
+    /// <summary>For a probe: the engine has the pushed image itself.</summary>
     [Key(5)] public bool HasImage { get; init; }
 
     /// <summary>For a probe: the engine has the image under some name, so an import needs no data.</summary>

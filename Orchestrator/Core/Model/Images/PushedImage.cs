@@ -29,7 +29,7 @@ public sealed record PushedImage(string Reference, long TaggedAt, long Size, Pla
     public string Signature { get; init; } = "";
 
     /// <summary>One of <see cref="Images.TagOrigins"/>; empty if the push did not state it. A node receives
-    /// and reports it as a second word of the signature, which managers before version 0.6 ignore.</summary>
+    /// and reports it as a second word of the signature.</summary>
     public string Origin { get; private init; } = "";
 
     public KeyValuePair<string, string> ToLabel() => new(CopyPrefix + Reference, string.Create(

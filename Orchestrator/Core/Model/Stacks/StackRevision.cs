@@ -20,7 +20,7 @@ public sealed record StackRevision : StoreObject, INamespaced
     /// <summary>It was interrupted, or has failed without ever being ready.</summary>
     [Key(6)] public bool HasFailed { get; init; }
 
-    /// <summary>No deployment recorded this state: other commands, or version 0.3 or earlier, produced it.</summary>
+    /// <summary>No deployment recorded this state: other commands produced it, or it predates the history.</summary>
     [Key(7)] public bool IsExternal { get; init; }
 
     /// <summary>Null unless a rollback created it.</summary>
@@ -42,7 +42,7 @@ public sealed record StackRevision : StoreObject, INamespaced
     /// <summary>Ordered by volume.</summary>
     [Key(14)] public ImmutableArray<RecordedBackupPolicy> BackupPolicies { get; init; } = [];
 
-    /// <summary>Null while it is open, and if it was stored while a manager had version 0.4.</summary>
+    /// <summary>Null while it is open, and in older records.</summary>
     [Key(15)] public Deployment? Deployment { get; init; }
 
     [Key(16)] public ImmutableArray<string> BuiltImages { get; init; } = [];

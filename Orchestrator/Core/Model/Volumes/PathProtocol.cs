@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>Requests a <see cref="PathReport"/> on absolute host paths from an agent. Since version 0.5.</summary>
+/// <summary>Requests a <see cref="PathReport"/> on absolute host paths from an agent.</summary>
 [MessagePackObject]
 public sealed record PathStreamRequest : StreamRequest
 {
@@ -18,6 +18,6 @@ public sealed record PathReport
     /// <summary>No path is a socket or a device, or lies on a shared file system such as NFS.</summary>
     [Key(1)] public bool OnLocalDisk { get; init; }
 
-    /// <summary>A path does not exist. Always false before version 0.5.</summary>
+    /// <summary>A path does not exist.</summary>
     [Key(2)] public bool HasMissing { get; init; }
 }

@@ -7,7 +7,7 @@ public static class Uploads
 {
     public const string Feature = "uploaded project files";
 
-    /// <summary>The agent feature flag that uploads need: the one of version 0.4, which introduced them.</summary>
+    /// <summary>The agent feature flag that uploads need.</summary>
     public const AgentCapabilities Capability = AgentCapabilities.DataSafety;
 
     public static bool IsUpload(this FileReference secret) =>

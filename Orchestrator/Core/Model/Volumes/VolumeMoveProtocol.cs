@@ -30,7 +30,7 @@ public sealed record PrefetchedImage
 
     [Key(2)] public bool MayPull { get; init; }
 
-    /// <summary>The service that runs the image. Null from version 0.3, which cannot get images from peers.</summary>
+    /// <summary>The service that runs the image.</summary>
     [Key(3)] public ServiceId? Service { get; init; }
 
     [Key(4)] public string Namespace { get; init; } = "";

@@ -51,7 +51,6 @@ public sealed record VolumeRemovalSet : ManagerMessage
 {
     [Key(0)] public ImmutableArray<VolumeRemoval> Removals { get; init; } = [];
 
-    /// <summary>Only for agents with <see cref="AgentCapabilities.DataSafety"/>.</summary>
     [Key(1)] public ImmutableArray<VolumeIdentityUpdate> Identities { get; init; } = [];
 }
 

@@ -30,7 +30,6 @@ internal sealed class BackupEndpoints(ApiContext context)
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
         routes.MapPost($"{Volumes}/{{name}}/restore", Named(RestoreAsync)).Requires(Verb.Update, Kind);
         // Backs up a volume that was emptied or replaced, and confirms that its data supersedes the older snapshots.
-        // It is a separate route, because version 0.3 would ignore a parameter of the runs route.
         routes.MapPost($"{Volumes}/{{name}}/accept", Named(Start(acceptsData: true))).Requires(Verb.Create, Kind);
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
         Map(routes, "/swarmnet/v1/cluster-backup", _ => new(Verb.Create, "backup"));

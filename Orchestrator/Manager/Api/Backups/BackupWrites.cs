@@ -50,8 +50,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <returns>one run per volume; a manual run that has not reached its Saving phase is reused</returns>
     public BackupRun[] Start(bool acceptsData)
     {
-        if (acceptsData)
-            ClusterFormat.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
         var volumes = _subject.Catalog.VolumesOf(policy)
             .Where(volume => name == policy.Volume || volume == _subject.RunVolume).ToArray();
@@ -73,7 +71,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (unfinished.Length == 0)
             throw ApiException.Conflict($"no backup or restore of {_subject.Description} is in progress");
         return unfinished.Where(run => run.Error.Length == 0).Select(
-            run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Format >= Formats.Version05 }));
+            run => Change.Update(run with { Error = "cancelled", IsCancelled = true }));
     }
 
     /// <summary>Validates and authorizes the request.</summary>
@@ -83,8 +81,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             BackupRequests.VolumeName(_ns, name);
         var old = StoredPolicy;
         var settings = BackupRequests.Settings(WithStoredCommandDefaults(dto), name);
-        if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false }) // needs version 0.4 managers
-            ClusterFormat.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
         var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
@@ -152,7 +148,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <summary>Checks a policy that a stack declares, in a Compose file or on a PersistentVolumeClaim.</summary>
     private string ValidateStack(string stack)
     {
-        ClusterFormat.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");
         TextChecks.NoControls("the stack", stack);
         if (_subject.IsCluster || stack.Length > BackupRequests.MaxNameLength)
             throw ApiException.Bad("invalid stack: expected the name of a stack, in the policy of a volume");

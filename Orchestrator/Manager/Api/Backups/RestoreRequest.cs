@@ -22,8 +22,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         RequireAccessToTasksOf(target);
         var planner = new RestorePlanner(state, _ns, target, new RestoreOptions(
             HasSource: dto.From is not null, HasRepository: dto.Repository is not null,
-            HasCommand: dto.Command is [_, ..], dto.Node, text => Lookups.Node(state, text),
-            (format, feature) => ClusterFormat.Require(manager, format, feature)));
+            HasCommand: dto.Command is [_, ..], dto.Node, text => Lookups.Node(state, text)));
         planner.RequireNoConflict();
         var source = dto.From is { } from ? BackupRequests.VolumeName(_ns, from) : target;
         var (run, taskToClone) = ReadRequest(planner, source);

@@ -23,7 +23,6 @@ internal sealed class DeploymentCommit
     /// <param name="namespaces">the namespaces of the stack's objects; the default one is the empty string</param>
     public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
     {
-        ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
         DryRun = new DryRunCluster(manager, isSubmission: true);
         foreach (var ns in _namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first

@@ -2,9 +2,7 @@ using Orchestrator.Control.Access;
 using Orchestrator.Control.Images;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Images;
@@ -24,8 +22,6 @@ internal static class BuiltImages
             manager.Require(PushAny, $"{image.Name} is not an image of namespace {ns}");
         if (state.Access is { AllowedRegistries.IsEmpty: false })
             manager.Require(PushAny, "this cluster restricts registries, so push the image to an allowed registry");
-        // An older manager would let other namespaces run the image.
-        ClusterFormat.Require(manager, Formats.DataSafety, "private images");
         // A deploy webhook or another user's update may deploy the image to any service that uses its repository, so
         // the caller must control all such services.
         var repository = PrivateImages.RepositoryOf(image.Text);

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Images;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;
@@ -75,7 +74,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     /// <summary>The first step of a push: finds the layers that each node already has.</summary>
     private async Task PlanAsync(HttpContext http)
     {
-        var manager = context.RequireManager(http, Formats.PushedImages, "image pushes");
+        var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = ParsePushedReference(request.Image);
         if (!manager.Caller.Has(new Permission(Verb.Plan, "image")))
@@ -98,7 +97,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             TaggedAt = Math.Max(manager.Time.GetUtcNow().ToUnixTimeMilliseconds(), (latest?.Image.TaggedAt ?? 0) + 1),
             Nodes = await OnEachAsync(
                 NamedOrAllNodes(state, request.Nodes ?? []),
-                node => ImageCatalog.PushSkipReason(node, name) ?? ImageCatalog.SkipReason(node, platform),
+                node => ImageCatalog.SkipReason(node, platform),
                 ProbeAsync, http.RequestAborted),
         };
         await Respond.JsonAsync(http, plan, ClusterImageJson.Wire.ImagePushPlanDto);
@@ -116,7 +115,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private async Task PushAsync(HttpContext http)
     {
-        var (manager, ct) = (context.RequireManager(http, Formats.PushedImages, "image pushes"), http.RequestAborted);
+        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         StreamingBody.Allow(http);
         var name = ParsePushedReference(http.Argument("image"));
         BuiltImages.RequirePush(manager, name);
@@ -130,7 +129,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         if (origin is not ("" or TagOrigins.Build or TagOrigins.Push))
             throw ApiException.Bad($"origin: expected {TagOrigins.Build} or {TagOrigins.Push}");
         var import = ImageCatalog.ImportRequest(manager.State, name, (long)time, origin);
-        var reply = ImageCatalog.PushSkipReason(node, name) is { } reason
+        var reply = ImageCatalog.SkipReason(node) is { } reason
             ? new ImageReply { Error = reason }
             : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
         // A client that is still sending would see a broken connection instead of the error.

@@ -6,9 +6,9 @@ namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>Resolves the generated tag of an image that a stack builds and pushes to the nodes. Pure.</summary>
 /// <remarks>
-/// Clients of version 0.3 push under the shared tag, such as <c>shop_web:latest</c>, which is the same in all
-/// namespaces. Later clients push under a private tag, such as <c>swarmnet-ns_blue_shop_web:latest</c>. Scripts always
-/// name the shared tag. Within a namespace, it resolves to the first of these that exists:
+/// A build is pushed under a private tag, such as <c>swarmnet-ns_blue_shop_web:latest</c>. Older builds have the shared
+/// tag, such as <c>shop_web:latest</c>, which is the same in all namespaces. Scripts always name the shared tag. Within
+/// a namespace, it resolves to the first of these that exists:
 /// 1. The namespace's private image, if it is newer than the shared tag's latest push, or if that push is foreign.
 /// 2. The image that the namespace's own service runs under the shared tag, if the latest push is foreign.
 /// 3. The shared tag's latest push.

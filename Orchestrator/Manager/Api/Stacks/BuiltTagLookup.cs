@@ -1,7 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Stacks;
@@ -26,7 +25,7 @@ internal sealed class BuiltTagLookup(RegistryClient registries, TimeProvider tim
     public async Task<ImmutableArray<TagBaseline>> NewBaselinesAsync(
         StateSnapshot state, StackRevision revision, CancellationToken ct)
     {
-        if (state.Format < Formats.Version06 || revision is { RollbackTo: null, BuiltImages.IsEmpty: true })
+        if (revision is { RollbackTo: null, BuiltImages.IsEmpty: true })
             return [];
         var snapshot = new StackRevisions(state, revision.Stack).Snapshot(revision);
         var tags = snapshot.Services.Select(service => BuiltTag.Of(state, service)).OfType<BuiltTag>()

@@ -34,11 +34,8 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <returns>null in an older format, which may lack the start times of tasks and the runs of jobs</returns>
-    public static RolloutDto? RolloutOf(StateSnapshot state, Service service, DateTimeOffset now)
+    public static RolloutDto RolloutOf(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        if (state.Format < Formats.Version05)
-            return null;
         var status = ServiceVerdict.Of(new(state, now, IdSource.Secure), service); // no generated ID is kept
         return new()
         {

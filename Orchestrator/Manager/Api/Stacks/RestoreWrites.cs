@@ -64,9 +64,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         ServiceSpec SpecIn(StateSnapshot state)
         {
             RequireToWrite(StackChangeDto.Service, name, state.ServiceNamed(name));
-            var target = new RollbackTarget(state, revision);
-            var kept = target.Jobs.IsMigration(service.Spec) ? target.Jobs.Legacy?.WithoutRetries(service.Spec) : null;
-            return kept ?? target.Resolve(service.Spec);
+            return new RollbackTarget(state, revision).Resolve(service.Spec);
         }
     }
 

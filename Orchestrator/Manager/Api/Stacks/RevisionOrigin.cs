@@ -1,5 +1,4 @@
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -8,12 +7,9 @@ internal static class RevisionOrigin
 {
     private const int MaxLoginLength = 64;
 
-    /// <summary>An older manager cannot read these fields, so they are dropped until all are upgraded.</summary>
     public static StackRevision WithOrigin(
         this StackRevision revision, ManagerContext manager, string? login, GitCommit? commit)
     {
-        if (manager.State.Format < Formats.Version06)
-            return revision;
         // All users of a host's socket are the same caller.
         var isUserKnown = manager.State.Access is not null && manager.Caller.Name != Caller.Local.Name;
         return revision with { ClientLogin = isUserKnown ? "" : Shorten(login, MaxLoginLength), Commit = commit };

@@ -19,18 +19,12 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     {
         var recorded = revision.Services.Select(service => service.Spec).ToList();
         var services = InStartOrder(recorded.Where(spec => !_target.Jobs.IsSkipped(spec)));
-        var migrations = recorded.FindAll(_target.Jobs.IsMigration);
-        _draft.Warnings.AddRange(
-            migrations.Select(spec => _target.Jobs.Legacy?.WarningFor(_target.Resolve(spec), spec))
-                .Concat(recorded.Select(_target.Jobs.WarningFor)).OfType<string>());
+        _draft.Warnings.AddRange(recorded.Select(_target.Jobs.WarningFor).OfType<string>());
         AddNetworks();
         var restoredFiles = new RollbackFiles(state, revision, services, _draft).AddAll();
         AddServiceNames();
         foreach (var spec in services)
             AddService(spec, restoredFiles);
-        // A skipped migration is still updated if its newer version could be retried. That update ends the retries.
-        foreach (var migration in migrations.Where(spec => _target.Jobs.Legacy?.WithoutRetries(spec) is not null))
-            _draft.Restore(StackChangeDto.Service, migration.Name, state.ServiceNamed(migration.Name));
         new RollbackBackupPolicies(state, revision, _draft).AddAll();
         AddRemovals();
         WarnAboutLaterRevisions();

@@ -2,7 +2,6 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Legacy;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -11,9 +10,6 @@ namespace Orchestrator.Manager.Api.Stacks;
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class SkippedJobs(StateSnapshot state, StackRevision revision)
 {
-    /// <summary>Null once the cluster's format can store a hold.</summary>
-    public LegacyMigrations? Legacy { get; } = state.Format < Formats.Version06 ? new(state, revision) : null;
-
     /// <summary>The services whose completion a recorded or current spec awaits with <c>depends_on</c>.</summary>
     private HashSet<string> AwaitedNames => field ??=
     [
@@ -26,11 +22,10 @@ internal sealed class SkippedJobs(StateSnapshot state, StackRevision revision)
     /// <summary>Like Helm, a rollback does not repeat the hooks of an earlier release.</summary>
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
-    public bool IsSkipped(ServiceSpec recorded) => IsOrWasHook(recorded) || WarningFor(recorded) is not null
-        || (IsMigration(recorded) && Legacy?.IsSkipped(recorded) == true);
+    public bool IsSkipped(ServiceSpec recorded) => IsOrWasHook(recorded) || WarningFor(recorded) is not null;
 
     /// <summary>Whether the service is or was awaited, or states <c>swarmnet.run</c>.</summary>
-    public bool IsMigration(ServiceSpec recorded)
+    private bool IsMigration(ServiceSpec recorded)
     {
         if (IsOrWasHook(recorded) || ServiceOptions.Schedule.IsSet(recorded) || MayBeHook(recorded))
             return false;
@@ -57,7 +52,7 @@ internal sealed class SkippedJobs(StateSnapshot state, StackRevision revision)
     private bool IsOrWasHook(ServiceSpec recorded) =>
         IsHook(recorded) || (state.ServiceNamed(recorded.Name) is { } current && IsHook(current.Spec));
 
-    /// <summary>Version 0.3 stored a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
+    /// <summary>Older revisions have a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
     private bool MayBeHook(ServiceSpec recorded) => recorded.Mode.IsJob
         && recorded.Labels.ContainsKey(WorkloadLabels.Origin) && state.ServiceNamed(recorded.Name) is null;
 

@@ -4,7 +4,6 @@ using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
@@ -124,7 +123,7 @@ internal sealed class StackEndpoints(ApiContext context)
             ? new() { Id = id, Subject = http.Argument("subject"), Dirty = http.Flag("dirty") }
             : null);
         // The stack's present state is recorded first, before the client changes it.
-        if (begins && manager.State.Format >= Formats.Version05)
+        if (begins)
             await manager.CommitAsync(
                 state => new StackRevisions(state, stack).Unfinished is null
                     ? StackHistorySync.Sync(ContextOf(manager, state), stack)
@@ -184,7 +183,6 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
         manager.Audit?.Name = $"{stack} (stack)";
-        ClusterFormat.Require(manager, Formats.DataSafety, "stack history and rollback");
         return (manager, stack);
     }
 

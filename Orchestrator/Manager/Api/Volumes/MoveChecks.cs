@@ -1,5 +1,4 @@
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes;
@@ -19,8 +18,6 @@ internal static class MoveChecks
 
     private static IEnumerable<string> WarningsOf(StateSnapshot state, VolumeMove move)
     {
-        if (CurrentCopies.OlderNodeWarning(state.Node(move.Source), move.Volumes[0]) is { } older)
-            yield return older;
         var catalog = new BackupCatalog(state);
         foreach (var name in move.Volumes.Select(EngineNames.DisplayName))
             if (catalog.PolicyOf(state.Scope ?? "", name)?.Settings.Repository is { IsFolder: true } repository)

@@ -16,10 +16,9 @@ internal static class VolumeDiagnosis
     {
         if (VolumeFailover.IsClusterDefault(state))
             yield return new(Severity.Warn, Check,
-                "volume failover is enabled, as in clusters created by earlier versions",
+                "volume failover is enabled for the whole cluster",
                 "when a node is down or drained, its tasks start on other nodes with empty or stale local volumes",
-                (state.Format < Formats.Volumes ? "upgrade all managers, then run " : "")
-                + "swarmnet update --volume-failover=false");
+                "swarmnet update --volume-failover=false");
         var (view, users) = (new VolumeView(state), new VolumeUsers(state));
         foreach (var volume in state.Volumes.Values.Where(volume => users.UsersOf(volume).Any()))
             if (ProblemOf(state, view, volume) is { } finding)
@@ -42,10 +41,6 @@ internal static class VolumeDiagnosis
             return new(Severity.Warn, Check, $"volume {name} is on node {dto.Node}, which is {dto.NodeState}",
                 $"task {dto.UsedBy[0]} is waiting for that node", dto.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
-        // A Docker node with swarmnet 0.2 or earlier cannot check that a volume still exists.
-        if (node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.Volumes))
-            return new(Severity.Warn, Check, $"node {dto.Node} cannot verify volume {name}",
-                "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
         return null;
     }
 

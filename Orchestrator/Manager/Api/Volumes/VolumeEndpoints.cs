@@ -32,7 +32,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private async Task MoveAsync(HttpContext http)
     {
-        var manager = RequireMoveSupport(http);
+        var manager = context.RequireManager(http);
         var warnings = await MoveChecks.CheckAsync(manager, MoveIn(Start(manager.State)), http.RequestAborted);
         await WriteMoveAsync(http, manager, Start, warnings);
 
@@ -44,7 +44,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task CancelMoveAsync(HttpContext http)
     {
-        var manager = RequireMoveSupport(http);
+        var manager = context.RequireManager(http);
         return WriteMoveAsync(http, manager, state => MoveRequests.Cancel(
             state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()), warnings: []);
     }
@@ -64,7 +64,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task InspectMoveAsync(HttpContext http)
     {
-        var move = RequireMoveSupport(http).State.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
+        var state = context.RequireManager(http).State;
+        var move = state.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
             ?? throw ApiException.Missing($"volume move {http.RouteText("id")} not found");
         return Respond.JsonAsync(http, VolumeMoveMapper.ToDto(move), VolumeJson.Wire.VolumeMoveDto);
     }
@@ -72,14 +73,11 @@ internal sealed class VolumeEndpoints(ApiContext context)
     /// <summary>Lists a drain's moves in all namespaces, so the route requires permission to update nodes.</summary>
     private Task DrainMovesAsync(HttpContext http)
     {
-        var state = RequireMoveSupport(http).State.AllNamespaces;
+        var state = context.RequireManager(http).State.AllNamespaces;
         return Respond.JsonAsync(
             http, VolumeMoveMapper.DrainOf(state, Lookups.Node(state, http.RouteText("id"))),
             VolumeJson.Wire.NodeVolumeMovesDto);
     }
-
-    private ManagerContext RequireMoveSupport(HttpContext http) =>
-        context.RequireManager(http, Formats.Pods, "volume moves");
 
     private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) => SelectsCopy(http, node)
         ? writes.Remove(node, onlyStale: true, http.Argument("copy"))
@@ -99,7 +97,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = RequireManager(http).State;
+        var state = context.RequireManager(http).State;
         var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
         IReadOnlyList<ClusterVolumeDto> list = [.. WithBackupStatus(state, new VolumeView(state).Describe(volumes))];
         return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
@@ -107,7 +105,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var manager = RequireManager(http);
+        var manager = context.RequireManager(http);
         var (state, name) = (manager.State, EngineNameOf(http, manager));
         var volume = new VolumeView(state).Describe(state.CopiesOf(name)).FirstOrDefault()
             ?? throw VolumeErrors.NotFound(name);
@@ -126,7 +124,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)
     {
-        var manager = RequireManager(http);
+        var manager = context.RequireManager(http);
         await manager.CommitAndRespondAsync(
             http, state => decide(
                 new VolumeWrites(state, EngineNameOf(http, manager), manager.Ids.Next(), manager.Time.GetUtcNow()),
@@ -142,9 +140,6 @@ internal sealed class VolumeEndpoints(ApiContext context)
             : EngineNames.ProblemOf(manager.Namespace, name);
         return problem is null ? EngineNames.Of(manager.Namespace, name) : throw ApiException.Bad(problem);
     }
-
-    private ManagerContext RequireManager(HttpContext http) =>
-        context.RequireManager(http, Formats.Volumes, "volume commands");
 
     /// <summary>Rejects an empty value, which may come from an unset shell variable and would mean all nodes.</summary>
     private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node")

@@ -62,7 +62,7 @@ internal sealed class VolumeView(StateSnapshot state)
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
         Advice = volume.IsActive ? AdviceFor(volume) : null,
-        OlderNodeWarning = CurrentCopies.OlderNodeWarning(state.Node(volume.NodeId), volume.Name),
+        OlderNodeWarning = CurrentCopies.OutdatedNodeWarning(state.Node(volume.NodeId), volume.Name),
     };
 
     private string[] NamesOf(IEnumerable<ServiceTask> tasks) =>

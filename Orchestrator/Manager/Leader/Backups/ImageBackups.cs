@@ -93,7 +93,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
     private async Task<string> SaveImageAsync(string image, CancellationToken ct)
     {
         var source = ImageCatalog.Copies(state).Of(image)
-            .FirstOrDefault(copy => ImageCatalog.SkipReason(copy.Node) is null);
+            .FirstOrDefault(copy => ImageCatalog.CanSend(copy.Node));
         if (source is null)
             return "no available node has it";
         var request = new ResticStreamRequest

@@ -150,7 +150,7 @@ internal sealed partial class ImageLoop(
         }
         var state = store.Current;
         var copies = ImageCatalog.Copies(state).Of(image).DistinctBy(copy => copy.Node.Id).ToList();
-        var sources = copies.Where(copy => copy.Node.Id != target && ImageCatalog.SkipReason(copy.Node) is null)
+        var sources = copies.Where(copy => copy.Node.Id != target && ImageCatalog.CanSend(copy.Node))
             .Select(copy => (copy.Node, copy.Image.Reference)).ToList();
         var reason = copies.Count == 0
             ? "no other node has it: push it again with swarmnet image push"

@@ -4,7 +4,7 @@ namespace Orchestrator.Manager.Leader.Volumes;
 
 internal static class NodePaths
 {
-    /// <returns>null if the node does not respond in time, or runs version 0.4 or earlier</returns>
+    /// <returns>null if the node does not respond in time, or rejects the request</returns>
     public static async Task<PathReport?> QueryAsync(
         INodeStreams streams, NodeId node, PathStreamRequest request, CancellationToken ct)
     {

@@ -127,7 +127,7 @@ internal sealed class TransferRelay : IAsyncDisposable
         }
         catch (NodeStreamException e)
         {
-            await FailAsync(end, $"cannot connect to node {end.Hostname} ({e.Message})", e.IsUnsupported);
+            await FailAsync(end, $"cannot connect to node {end.Hostname} ({e.Message})", isFatal: false);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or OperationCanceledException)
         {

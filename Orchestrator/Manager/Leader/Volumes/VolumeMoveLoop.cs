@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Leader.Volumes;
@@ -60,9 +59,7 @@ internal sealed class VolumeMoveLoop(
 
     /// <summary>A drain's wait for a target node can time out without a state change, so it needs polling.</summary>
     private static bool HasWaitingDrain(StateSnapshot state) =>
-        state.Format >= Formats.Pods // the storage format that added pods also added volume moves
-        && state.VolumesByNode.Keys.Any(
-            id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
+        state.VolumesByNode.Keys.Any(id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
 
     private static IEnumerable<PrefetchedImage> ImagesToPrefetch(StateSnapshot state, Service service) =>
         from containerSpec in service.Spec.ContainerViews()
@@ -82,9 +79,8 @@ internal sealed class VolumeMoveLoop(
         var hasActed = false;
         foreach (var id in MoveRecords.AllIn(store.Current).Select(move => move.Id))
             hasActed |= await AdvanceMoveAsync(id, ct);
-        if (store.Current is { Format: >= Formats.Pods, Volumes.IsEmpty: false } state)
-            foreach (var id in state.VolumesByNode.Keys)
-                hasActed |= await StartDrainMovesAsync(new(id), ct);
+        foreach (var id in store.Current.VolumesByNode.Keys)
+            hasActed |= await StartDrainMovesAsync(new(id), ct);
         return hasActed;
     }
 

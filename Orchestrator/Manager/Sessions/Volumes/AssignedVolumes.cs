@@ -43,7 +43,7 @@ internal static class AssignedVolumes
     }
 
     /// <summary>The copy's Docker name may differ from the volume's name. The managers rewrite the mount, so that
-    /// agents of every version mount the right Docker volume.</summary>
+    /// the agent mounts the right Docker volume.</summary>
     private static Mount MountOfCopy(Mount mount, Volume copy)
     {
         var options = mount.Volume ?? new VolumeOptions();

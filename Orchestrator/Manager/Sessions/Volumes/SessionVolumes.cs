@@ -1,4 +1,5 @@
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
@@ -9,20 +10,19 @@ internal sealed class SessionVolumes(NodeId node)
     private VolumeRemovalSet _lastSent = new();
     private object? _lastVolumes;
     private NodeDescription? _lastDescription;
-    private int _lastFormat;
 
     /// <returns>null if nothing has changed</returns>
     public VolumeRemovalSet? Next(StateSnapshot state, NodeDescription description)
     {
         var volumes = state.VolumesByNode.GetValueOrDefault(node.Value);
-        var isUnchanged = ReferenceEquals(volumes, _lastVolumes) && ReferenceEquals(description, _lastDescription)
-            && state.Format == _lastFormat;
+        var isUnchanged = ReferenceEquals(volumes, _lastVolumes) && ReferenceEquals(description, _lastDescription);
         if (!description.Capabilities.HasFlag(AgentCapabilities.Volumes) || isUnchanged)
             return null;
-        (_lastVolumes, _lastDescription, _lastFormat) = (volumes, description, state.Format);
+        (_lastVolumes, _lastDescription) = (volumes, description);
         var message = new VolumeRemovalSet
         {
-            Removals = AssignedVolumes.RemovalsOn(state, node),
+            // An outdated node's removals wait for its upgrade. It still gets identities, which mark its stale copies.
+            Removals = UpgradeGate.IsOutdated(description.DaemonVersion) ? [] : AssignedVolumes.RemovalsOn(state, node),
             Identities = VolumeIdentities.UpdatesFor(state, node, description),
         };
         return Canonical.Same(message, _lastSent) ? null : _lastSent = message;

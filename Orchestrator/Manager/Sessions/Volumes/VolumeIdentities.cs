@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
@@ -14,8 +13,6 @@ internal static class VolumeIdentities
     public static ImmutableArray<VolumeIdentityUpdate> UpdatesFor(
         StateSnapshot state, NodeId node, NodeDescription reported)
     {
-        if (state.Format < Formats.DataSafety || !reported.Capabilities.HasFlag(AgentCapabilities.DataSafety))
-            return []; // a manager or the agent is older than version 0.4, which added identities
         var onNode = (reported.Volumes?.Volumes ?? []).ToLookup(volume => volume.Name, volume => volume.Identity);
         return
         [
@@ -40,14 +37,11 @@ internal static class VolumeIdentities
     public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported) => reported with
     {
         Volumes = [.. reported.Volumes.Select(item => item with { Identity = IdentityToStore(state, node, item) })],
-        FormerNodeIds = state.Format < Formats.DataSafety ? [] : reported.FormerNodeIds,
     };
 
     private static VolumeIdentity? IdentityToStore(StateSnapshot state, NodeId node, EngineVolume volume)
     {
-        if (volume.Identity is not { } identity || state.Format < Formats.DataSafety)
-            return null;
-        if (identity.RestoreId is not null && state.Format < Formats.Version05)
+        if (volume.Identity is not { } identity)
             return null;
         var successor = UnrecordedSuccessorOf(state, identity);
         var copyInState = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
@@ -60,7 +54,7 @@ internal static class VolumeIdentities
     /// copy's node records it, because the managers may be lost before the newer copy's own node has done so.</summary>
     private static VolumeSuccessor? SuccessorOf(StateSnapshot state, Volume copy)
     {
-        if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
+        if (!copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = state.CopiesOf(copy.Name)
             .Where(other => other is { IsActive: true, Lock: not { IsLoading: true } }
@@ -72,7 +66,7 @@ internal static class VolumeIdentities
     /// <summary>The reported successor, if it is authentic and newer than every copy in the state.</summary>
     private static VolumeSuccessor? UnrecordedSuccessorOf(StateSnapshot state, VolumeIdentity identity)
     {
-        if (state.Format < Formats.Version05 || identity.Successor is not { } successor)
+        if (identity.Successor is not { } successor)
             return null;
         var isKnown = state.CopiesOf(identity.Name).Any(copy => copy.Generation >= successor.Generation);
         return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;

@@ -68,7 +68,7 @@ internal static class ResticOutput
         ["bucket does not exist", "Access Denied", "Access Key Id", "signature", "x509: ", NotDirectory];
 
     /// <summary>Detects a permanent failure to open a repository, which newer versions retry for 15 minutes.</summary>
-    /// <returns>the error in the format of version 0.14; null if the line is not about such a failure</returns>
+    /// <returns>the error in the format of restic 0.14; null if the line is not about such a failure</returns>
     public static string? PermanentError(string line) =>
         line.StartsWith("Stat(<config/", StringComparison.Ordinal) && line.Split(": ", 2) is [_, var cause]
         && PermanentErrors.Any(error => cause.Contains(error, StringComparison.OrdinalIgnoreCase))

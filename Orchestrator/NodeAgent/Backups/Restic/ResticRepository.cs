@@ -116,25 +116,14 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return result;
     }
 
-    /// <summary>Removes the precopy snapshots, those listed in the request, and those expired by retention.</summary>
+    /// <summary>Removes the precopy snapshots, and those that the request lists as expired.</summary>
     public async Task<ResticResult> PruneAsync(CancellationToken ct)
     {
-        var keep = request.Retention;
-        (string Unit, int Count)[] counts =
-        [
-            ("last", keep.Last), ("hourly", keep.Hourly), ("daily", keep.Daily), ("weekly", keep.Weekly),
-            ("monthly", keep.Monthly),
-        ];
-        string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
         exit.EnsureSuccess();
         string[] ids = [.. precopies.Select(item => item.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
-        if (ids.Length > 0) // only the last forget command prunes, which covers both
-            await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
-        // By default restic also groups by path, which changes with a move or a restore.
-        if (rules.Length > 0)
-            await RunAsync(["forget", "--cleanup-cache", "--prune", "--group-by=host",
-                .. HostAndTagFlags(request.Host, request.Tags), .. rules], ct);
+        if (ids.Length > 0)
+            await RunAsync(["forget", "--cleanup-cache", "--prune", .. ids], ct);
         return new ResticResult();
     }
 

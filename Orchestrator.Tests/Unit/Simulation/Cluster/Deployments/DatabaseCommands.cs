@@ -31,7 +31,7 @@ internal sealed class DatabaseCommands(SimulatedCluster cluster, MigrationModel 
         var backup = cluster.Random.Next(2) == 0 ? _backups[^1] : _backups[cluster.Random.Next(_backups.Count)];
         _api.Send("", $"volume restore to {backup.Time / HostClock.Second} s", manager => model.Commands
             .Marking(manager, () => new Command.Restore(backup.Time)).CommitAsync(state => ActiveCopy(state) is { } copy
-                ? [Change.Update(copy.WithLineageId(backup.LineageId).WithRewind(state, backup.At, manager.Time.GetUtcNow()))]
+                ? [Change.Update(copy.WithLineageId(backup.LineageId).WithRewind(backup.At, manager.Time.GetUtcNow()))]
                 : [], None));
     }
 

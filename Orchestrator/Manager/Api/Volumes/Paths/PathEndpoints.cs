@@ -20,8 +20,6 @@ internal sealed class PathEndpoints(ApiContext context)
 
     private const int MaxPathLength = 4096;
 
-    private const string Feature = "bound paths";
-
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/swarmnet/v1/paths", ListAsync).Requires(Verb.Read, "service");
@@ -39,7 +37,7 @@ internal sealed class PathEndpoints(ApiContext context)
         var list = new BoundPathsDto
         {
             Paths = PathsOf(HostPathPins.RecordsIn(state, manager.Namespace)),
-            AcceptsUploads = state.Format >= Formats.DataSafety, // all managers run version 0.4 or later
+            AcceptsUploads = true,
             Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state.In(manager.Namespace), stack) : null,
             RemovedWriters = // removed services that had writable host paths but no pin
             [
@@ -83,7 +81,6 @@ internal sealed class PathEndpoints(ApiContext context)
 
     public async Task<BoundPathsDto> PinAsync(ManagerContext manager, PathBindRequestDto request, CancellationToken ct)
     {
-        ClusterFormat.Require(manager, Formats.DataSafety, Feature);
         var services = ServicesOf(request, manager.State, manager.Namespace);
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
@@ -101,7 +98,7 @@ internal sealed class PathEndpoints(ApiContext context)
 
     private async Task ResetAsync(HttpContext http)
     {
-        var manager = context.RequireManager(http, Formats.DataSafety, Feature);
+        var manager = context.RequireManager(http);
         var (path, node) = (MountSources.Normalize(http.Argument("path")), http.Argument("node"));
         if (!path.StartsWith('/'))
             throw ApiException.Bad($"path '{path}' is not absolute: give the source of a bind mount");

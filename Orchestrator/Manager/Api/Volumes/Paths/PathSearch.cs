@@ -10,7 +10,7 @@ internal static class PathSearch
 
     private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
 
-    /// <returns>omits nodes that do not respond in time, or run version 0.4 or earlier</returns>
+    /// <returns>omits nodes that do not respond in time, or cannot search</returns>
     public static async Task<PathNodesDto> RunAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {

@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
@@ -17,17 +16,11 @@ internal sealed class PathTableEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes) =>
         routes.MapPost("/swarmnet/v1/stacks/{id}/paths", StoreAsync).Requires(Verb.Update, "service");
 
-    /// <returns>null while a manager is older than version 0.6</returns>
-    public static List<RecordedPathDto>? PathsOf(StateSnapshot state, string stack)
-    {
-        if (state.Format < Formats.Version06)
-            return null;
-        return
-        [
-            .. from path in StackPathTables.Find(state, stack)?.Paths ?? []
-               select new RecordedPathDto { Path = path.Path, Source = path.Source, VolumePath = path.VolumePath },
-        ];
-    }
+    public static List<RecordedPathDto> PathsOf(StateSnapshot state, string stack) =>
+    [
+        .. from path in StackPathTables.Find(state, stack)?.Paths ?? []
+           select new RecordedPathDto { Path = path.Path, Source = path.Source, VolumePath = path.VolumePath },
+    ];
 
     private async Task StoreAsync(HttpContext http)
     {
@@ -38,7 +31,6 @@ internal sealed class PathTableEndpoints(ApiContext context)
 
     public static Task StoreAsync(ManagerContext manager, string stack, PathTableDto request, CancellationToken ct)
     {
-        ClusterFormat.Require(manager, Formats.Version06, "recorded project paths");
         if (request.Paths is not { Count: <= MaxPaths })
             throw ApiException.Bad($"Paths: expected a list of at most {MaxPaths} paths");
         ImmutableArray<RecordedPath> paths = [.. request.Paths.Select(FromDto)];

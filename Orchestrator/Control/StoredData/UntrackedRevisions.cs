@@ -4,7 +4,7 @@ namespace Orchestrator.Control.StoredData;
 
 /// <summary>Infers from its services whether a stack's newest revision has failed. This is needed for revisions that
 /// were stored while a manager ran version 0.4: they have no <see cref="Deployment"/> record. Pure.</summary>
-internal sealed class LegacyRevisions(StateSnapshot state, IReadOnlyList<StackRevision> history)
+internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> history)
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.StoredData;
 /// four kinds of indirect evidence are used. In the examples, S1 and S2 are consecutive legacy snapshots.</remarks>
 /// <param name="succeededRuns">oldest first; each has the lineage ID of the data that was good at its time</param>
 /// <param name="activeCopy">the volume as its tasks mount it now; null if it is on no node, or on several</param>
-internal sealed class SuspectLegacySnapshots(
+internal sealed class SuspectUntaggedSnapshots(
     ImmutableArray<ResticSnapshot> oldestFirst, BackupRun[] succeededRuns, Volume? activeCopy, BackupOwners owners)
 {
     private IEnumerable<ResticSnapshot> Legacy => oldestFirst.Where(s => !SnapshotNames.HasLineageId(s));

@@ -4,7 +4,7 @@ namespace Orchestrator.Control.StoredData;
 
 /// <summary>Recognizes what a rollback of version 0.5 or earlier has done to a migration. Such a rollback stored no
 /// hold: it left the migration's newer spec in place, and only turned its retries off. Pure.</summary>
-internal static class LegacyOneShots
+internal static class UnheldOneShots
 {
     /// <summary>Whether a rollback has left the migration behind: no service needs its current version.</summary>
     public static bool IsAbandoned(StateSnapshot state, Service migration)

@@ -1,0 +1,16 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.Composition;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+internal static class OlderState
+{
+    /// <summary>The migration that the state would get if it had been stored in this format.</summary>
+    public static Transaction MigrationFrom(int format, StateSnapshot state, DateTimeOffset now)
+    {
+        var older = new StateStore();
+        older.ReadSnapshot(state.Index, RecordSerializer.Serialize(SerializedState.Of(state) with { Format = format }))();
+        return FormatMigration.To(Transaction.CurrentFormat, older.Current, new NetworkId("unused"), now);
+    }
+}
