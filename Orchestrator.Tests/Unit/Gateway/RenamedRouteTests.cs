@@ -99,6 +99,29 @@ public sealed class RenamedRouteTests
             .ContainsKey(GatewayOptions.BasicAuth.Label);
     }
 
+    [Test]
+    public void Old_tasks_keep_a_rule_that_was_added_later_while_the_history_is_pruned()
+    {
+        var (plane, id) = Start("old.test", Login);
+        var old = plane.Running(id).Select(task => task.Id).ToArray();
+        plane.UpdateService(id, spec => spec with { Labels = spec.Labels.Add(GatewayOptions.AllowedClients.Label, "192.0.2.0/24") });
+        for (var attempt = 0; attempt < 15; attempt++)
+        {
+            var template = new TaskTemplate { Container = new() { Image = $"broken:{attempt}" } };
+            plane.UpdateService(id, spec => spec with { Labels = LabelsOf("old.test"), Template = template });
+            plane.Settle();
+            Assert.That(plane.Running(id).Select(task => task.Id).Intersect(old), Is.Not.Empty);
+            Assert.That(GatewayOptions.AllowedClients.IsSet(EffectiveSpecs.Of(plane.State, plane.State.Service(id)!).Spec), $"update {attempt}");
+        }
+
+        for (var step = 0; step < 10; step++)
+        {
+            plane.Converge();
+            plane.Advance(TimeSpan.FromSeconds(5));
+        }
+        Assert.That(plane.State.Revision(id, 2), Is.Null, "the revision with the rule is pruned after the old tasks");
+    }
+
     private static (ControlPlane Plane, ServiceId Id) Start(string domains, string options)
     {
         var plane = NetworkedPlane.Create();

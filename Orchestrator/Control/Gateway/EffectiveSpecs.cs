@@ -58,12 +58,22 @@ public static class EffectiveSpecs
     /// <summary>The spec that applies to this revision's tasks: the newest one with the same task template, because an
     /// update that changes only options adds a revision but keeps the tasks. A spec that has domains is preferred,
     /// because the tasks may still serve domains that a later spec has removed.</summary>
-    public static ServiceSpec NewestSpecOf(StateSnapshot state, ServiceId service, ulong revision)
+    public static ServiceSpec NewestSpecOf(StateSnapshot state, ServiceId service, ulong revision) =>
+        NewestRevisionOf(state, service, revision).Spec;
+
+    /// <summary>The revisions that have the routing of old tasks. They must not be pruned.</summary>
+    internal static IEnumerable<ulong> RevisionsWithRoutingInUse(StateSnapshot state, Service service) =>
+        from number in ReachableOldRevisions(state, service)
+        let newest = NewestRevisionOf(state, service.Id, number)
+        where GatewayOptions.Domains.IsSet(newest.Spec)
+        select newest.Number;
+
+    private static ServiceRevision NewestRevisionOf(StateSnapshot state, ServiceId service, ulong revision)
     {
         var original = state.Revision(service, revision)!.Spec;
-        var specs = state.RevisionsOf(service).Select(other => other.Spec)
-            .Where(other => TemplateIdentity.AreSameVersion(original, other)).ToList();
-        return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
+        var revisions = state.RevisionsOf(service)
+            .Where(other => TemplateIdentity.AreSameVersion(original, other.Spec)).ToList();
+        return revisions.FindLast(other => GatewayOptions.Domains.IsSet(other.Spec)) ?? revisions[^1];
     }
 
     private static bool HasServingNewTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
