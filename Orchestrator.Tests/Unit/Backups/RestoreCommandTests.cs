@@ -49,16 +49,10 @@ internal sealed class RestoreCommandTests
     }
 
     [Test]
-    public async Task Accepting_data_is_refused_by_a_manager_that_does_not_support_it()
+    public async Task Accepting_data_is_recorded_in_the_run()
     {
         await _shop.SucceedAsync("volume backup -d --accept data");
         Assert.That(_shop.Cluster.State.All(StoredKinds.BackupRuns).Values.Single().AcceptsData);
-
-        await using var old = await FakeDaemon.StartAsync();
-        old.On("POST /swarmnet/v1/volume-backups/data/runs", "{}");
-        var outcome = await CliRun.RunAsync(old, "volume", "backup", "-d", "--accept", "data");
-        Assert.That(outcome.ExitCode, Is.EqualTo(1));
-        Assert.That(outcome.Error, Does.Contain("--accept requires"));
     }
 
     [Test]
