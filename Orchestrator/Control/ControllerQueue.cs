@@ -19,7 +19,7 @@ public sealed class ControllerQueue(IController controller, Func<double> random)
     public void OnChange(StateChange change, DateTimeOffset now)
     {
         var watched = controller.Watches.Filter(change);
-        if (watched.Keys is not { IsEmpty: true } || change.Snapshot.Format != _before.Format)
+        if (watched.Keys is not { IsEmpty: true })
             foreach (var key in controller.KeysOf(watched, _before))
                 _queue.Add(key, now);
         _before = change.Snapshot;

@@ -7,7 +7,7 @@ public interface IController
 {
     string Name { get; }
 
-    /// <summary><see cref="KeysOf"/> gets only these tables' keys, when they or the format version change.</summary>
+    /// <summary><see cref="KeysOf"/> gets only these tables' keys, when they change.</summary>
     TableSet Watches { get; }
 
     /// <summary>The keys to reconcile after a change.</summary>

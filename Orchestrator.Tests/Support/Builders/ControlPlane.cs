@@ -6,7 +6,6 @@ using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Support.Builders;
@@ -104,6 +103,11 @@ internal sealed class ControlPlane(int seed = 1)
     public void ChangeNode(string name, Func<Node, Node> change) =>
         Apply(Change.Update(change(State.Node(new NodeId(name))!)));
 
+    /// <summary>Gives the node a version that gets no new work.</summary>
+    public static Node Outdated(Node node) => node with { Description = node.Description with { DaemonVersion = "0.5.0" } };
+
+    public static Node Upgraded(Node node) => node with { Description = node.Description with { DaemonVersion = "0.6.0" } };
+
     public void SetNodeState(string name, NodeState state) =>
         ChangeNode(name, node => node with { Status = node.Status with { State = state, Since = Now } });
 
@@ -152,7 +156,7 @@ internal sealed class ControlPlane(int seed = 1)
             Apply(Change.Update(stored with
             {
                 Meta = stored.Meta.Touched(Now),
-                RunningSince = stored.RunningSince ?? (state == TaskState.Running && State.Format >= Formats.Lifecycle ? Now : null),
+                RunningSince = stored.RunningSince ?? (state == TaskState.Running ? Now : null),
                 Status = new TaskStatus { State = state, Timestamp = Now + ClockErrorOfNodes, Error = error },
             }));
     }

@@ -183,14 +183,6 @@ public sealed class UserTests
     }
 
     [Test]
-    public async Task Users_and_namespaces_wait_until_all_managers_can_store_them()
-    {
-        await using var mixed = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        foreach (var answer in new[] { await mixed.PostAsync(Users, Request("dev", "viewer")), await mixed.PostAsync("/swarmnet/v1/namespaces", """{"Name":"blue"}""") })
-            Assert.That((string?)answer.Json["code"], Is.EqualTo("upgrade_required"));
-    }
-
-    [Test]
     public void Each_built_in_role_includes_the_previous_one_and_only_admin_has_host_access()
     {
         var roles = BuiltInRoles.Names.Select(name => BuiltInRoles.Find(name)!.Permissions.ToArray()).ToArray();

@@ -25,7 +25,6 @@ public sealed class AutoscaleControllerTests
     public void Start()
     {
         _plane = new ControlPlane();
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddNode("a");
         ChangeLeader();
     }

@@ -6,9 +6,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Leader;
@@ -38,8 +36,7 @@ internal sealed class ScaleToZeroTests
     public void CreateRunningService()
     {
         (_plane, _controller) = (NetworkedPlane.Create(), new AutoscaleController());
-        _plane.Propose(new Transaction { Format = Formats.Usage });
-        AddNode("one", 1, OptionRules.SupportedCapabilities);
+        _plane.AddNetworkedNode("one", 1);
         _id = _plane.AddService("shop", 1, spec => spec with
         {
             Labels = spec.Labels.Add("swarmnet.domain", "shop.test").Add("swarmnet.domain.tls", "off")
@@ -161,14 +158,11 @@ internal sealed class ScaleToZeroTests
     }
 
     [Test]
-    public void An_older_node_refuses_new_services_and_wakes_existing_ones()
+    public void An_outdated_node_wakes_idle_services()
     {
         Sleep();
-        AddNode("old", 2, AgentCapabilities.Gateway);
-        Assert.That(
-            () => ActivationSupport.Require(State, Service.Spec, stored: null),
-            Throws.TypeOf<ApiException>().With.Message.Contains("node old runs an older version"));
-        ActivationSupport.Require(State, Service.Spec, Service.Spec);
+        _plane.AddNetworkedNode("old", 2);
+        _plane.ChangeNode("old", ControlPlane.Outdated);
         Run(1);
         _plane.Report(Wanted, TaskState.Running);
         Run(3 * Idle);
@@ -272,12 +266,6 @@ internal sealed class ScaleToZeroTests
 
     private static UsageSnapshot With(UsageSnapshot usage, RequestSample sample) =>
         usage with { Requests = new Dictionary<ServiceId, RequestSample> { [sample.ServiceId] = sample } };
-
-    private void AddNode(string name, int number, AgentCapabilities abilities)
-    {
-        _plane.AddNetworkedNode(name, number);
-        _plane.ChangeNode(name, node => node with { Description = node.Description with { Capabilities = abilities } });
-    }
 
     private void Wake()
     {

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Builders;
 
@@ -10,7 +9,6 @@ internal static class NetworkedPlane
     public static ControlPlane Create()
     {
         var plane = new ControlPlane();
-        Assert.That(plane.Propose(new Transaction { Format = Formats.Networks }).Rejection, Is.Null);
         plane.AddCluster();
         return plane;
     }

@@ -13,7 +13,7 @@ internal sealed class ScriptedNodes(Func<NodeId, StreamRequest, NodeStream, Task
     /// <summary>A node that runs a proxy.</summary>
     public static Node WithProxy(Node node) => node with
     {
-        Description = node.Description with { Networking = new NodeNetworking(), Capabilities = AgentCapabilities.Gateway },
+        Description = node.Description with { Networking = new NodeNetworking() },
     };
 
     public static async Task SendAsync<T>(NodeStream stream, params T[] frames)

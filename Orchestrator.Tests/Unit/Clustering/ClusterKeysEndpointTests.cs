@@ -91,7 +91,7 @@ public sealed class ClusterKeysEndpointTests
     }
 
     [Test]
-    public async Task A_node_of_an_older_version_prevents_a_rotation()
+    public async Task A_node_that_has_not_reported_its_certificates_prevents_a_rotation()
     {
         await AsRotatableAsync();
         await _host.ApplyAsync(Change.Create(ApiHost.SampleNode("old1", "oldhost")));

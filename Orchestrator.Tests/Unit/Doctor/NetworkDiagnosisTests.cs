@@ -46,7 +46,7 @@ public sealed class NetworkDiagnosisTests
     }
 
     [Test]
-    public void Nodes_without_networks_or_encryption_are_named()
+    public void Nodes_with_broken_networking_or_without_encryption_are_named()
     {
         Start("10.0.0.0/8");
         Apply(
@@ -60,7 +60,6 @@ public sealed class NetworkDiagnosisTests
             Node("good", new NodeNetworking { PublicKey = "key" }));
         Assert.That(Findings().Skip(1), Is.EqualTo(new[]
         {
-            (Severity.Warn, "a version of swarmnet without network support runs on node old"),
             (Severity.Error, "broken, old, open cannot encrypt, and network safe must be encrypted"),
             (Severity.Error, "networking is unavailable on node broken: nft is missing: apt-get install nftables"),
         }));

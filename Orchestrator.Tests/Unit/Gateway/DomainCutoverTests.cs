@@ -18,7 +18,6 @@ public sealed class DomainCutoverTests
     [SetUp]
     public void BeginDeployment()
     {
-        _plane.Propose(new Transaction { Format = StoredKinds.CurrentFormat });
         _plane.AddNetwork("app");
         _plane.AddNetworkedNode("one", 1);
         _blue = Add("blue", "a.test");

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -20,7 +19,6 @@ public sealed class DomainUpdateTests
     public void CreateCluster()
     {
         _plane = NetworkedPlane.Create();
-        _plane.Propose(new Transaction { Format = Formats.Gateway });
         _plane.AddNetworkedNode(Node.Value, 1);
         _plane.ChangeNode(Node.Value, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.Gateway } });
         _plane.AddNetwork("back");

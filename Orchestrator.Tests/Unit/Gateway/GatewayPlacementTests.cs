@@ -92,10 +92,10 @@ internal sealed class GatewayPlacementTests : RouteFixture
     }
 
     [Test]
-    public async Task An_older_node_must_be_upgraded_or_excluded()
+    public async Task An_outdated_node_must_be_upgraded_or_excluded()
     {
-        await SetNetworkingAsync(new NodeNetworking());
-        Assert.That((await RunAsync(OtherPorts)).Error, Does.Contain("node manager1 runs an older version"));
+        await Host.ApplyAsync(Change.Update(ControlPlane.Outdated(Host.State.Node(FakeNode.Id)!)));
+        Assert.That((await RunAsync(OtherPorts)).Error, Does.Contain("node manager1 runs swarmnet 0.5.0"));
         await SucceedAsync($"{OtherPorts} --constraint-add node.hostname!=manager1");
     }
 
@@ -133,7 +133,6 @@ internal sealed class GatewayPlacementTests : RouteFixture
         {
             Hostname = name,
             Networking = new NodeNetworking { PortConflicts = takenPorts },
-            Capabilities = AgentCapabilities.Gateway | AgentCapabilities.DataSafety,
         };
         return Host.ApplyAsync(name == node.Description.Hostname
             ? Change.Update(node with { Description = description })

@@ -1,8 +1,6 @@
 using System.Text;
-using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Networks;
@@ -28,7 +26,6 @@ public sealed class GatewayRoutesTests
     public void SetUp()
     {
         _plane = NetworkedPlane.Create();
-        Assert.That(_plane.Propose(new Transaction { Format = Formats.Gateway }).Rejection, Is.Null);
         _plane.AddNetwork("app");
         _plane.AddNetworkedNode("one", 1);
         _plane.AddNetworkedNode("idle", 2);
@@ -156,17 +153,6 @@ public sealed class GatewayRoutesTests
     }
 
     [Test]
-    public void An_older_node_is_unfit_for_a_domain_and_for_the_callers_of_a_mesh_port()
-    {
-        var caller = AddService("caller");
-        Assert.That((NeedsProxy(_web), NeedsProxy(caller)), Is.EqualTo((true, false)));
-        AddService("api", (HttpOptions.Ports, "80"));
-        Assert.That(NeedsProxy(caller));
-
-        bool NeedsProxy(ServiceId id) => SchedulingRequest.Of(_plane.State.Service(id)!, _plane.State).RequiredCapabilities.HasFlag(AgentCapabilities.Gateway);
-    }
-
-    [Test]
     public void All_differences_together_give_the_complete_set([Seeds(10)] int seed)
     {
         var (random, mirror) = (new Random(seed), new NetworkMirror());
@@ -198,7 +184,6 @@ public sealed class GatewayRoutesTests
 
     private void Place(string constraint)
     {
-        _plane.Propose(new Transaction { Format = Formats.DataSafety });
         _plane.Apply(Change.Create(new GatewaySettings { Placement = GatewayPlacement.Default with { Constraints = [constraint] } }));
     }
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Gateway;
@@ -15,8 +13,6 @@ internal sealed class LostProtectionTests : RouteFixture
     [Test]
     public async Task A_renamed_host_names_the_rule_that_it_lacks()
     {
-        var node = Host.State.Node(FakeNode.Id)!;
-        await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = OptionRules.SupportedCapabilities } }));
         const string Rule = "staff.test allow-ip=192.0.2.0/24";
         var created = await CliRun.RunAsync(["-H", Address, .. Create("web", "--domain staff.test").Split(' ')[..^1], "--domain-option", Rule, "app"]);
         Assert.That(created.ExitCode, Is.Zero, created.Error);

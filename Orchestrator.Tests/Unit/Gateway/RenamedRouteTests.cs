@@ -125,9 +125,7 @@ public sealed class RenamedRouteTests
     private static (ControlPlane Plane, ServiceId Id) Start(string domains, string options)
     {
         var plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         plane.AddNetworkedNode("one", 1);
-        plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = OptionRules.SupportedCapabilities } });
         plane.Apply(Change.Create(new Secret { Id = new FileId("users"), Name = "users", Data = "ann:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g="u8.ToArray() }));
         var id = plane.AddService("web", 2, spec => spec with { Labels = LabelsOf(domains).Add(RouteOptions.Overrides.Label, options) });
         plane.Converge();

@@ -29,7 +29,7 @@ internal abstract class RouteFixture
         return Host.ApplyAsync(Change.Update(node with
         {
             Number = 1,
-            Description = node.Description with { Networking = networking, Capabilities = AgentCapabilities.Gateway },
+            Description = node.Description with { Networking = networking },
         }));
     }
 

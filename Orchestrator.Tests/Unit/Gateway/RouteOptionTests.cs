@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Stacks;
@@ -12,13 +11,7 @@ internal sealed class RouteOptionTests : RouteFixture
     private RouteTable _table = null!;
 
     [SetUp]
-    public async Task UpgradeNodeAsync()
-    {
-        var node = Host.State.Node(FakeNode.Id)!;
-        var abilities = OptionRules.SupportedCapabilities | AgentCapabilities.MultiTenancy | AgentCapabilities.ServiceNames;
-        await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = abilities } }));
-        _table = RouteTable.Of(Host.State);
-    }
+    public void ReadRoutes() => _table = RouteTable.Of(Host.State);
 
     [TestCase("--domain-forward-auth", "http://192.0.2.1/", "not a domain or an address")]
     [TestCase("--domain-forward-auth", "https://sso.example.com/", "not a domain or an address")]
@@ -86,26 +79,6 @@ internal sealed class RouteOptionTests : RouteFixture
         var outcome = await folder.RunAsync("deploy -d -c compose.yaml --resolve-image never shop");
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
         Assert.That(Host.State.ServiceNamed("shop_web")!.Spec.Endpoint!.Ports.Select(port => port.Published), Is.EquivalentTo([80, 0]));
-    }
-
-    [Test]
-    public async Task An_older_node_blocks_the_options()
-    {
-        await SetNetworkingAsync(new NodeNetworking());
-        Assert.That((await RunAsync(Create("web", "--domain a.test --domain-forward-auth http://sso"))).Error, Does.Contain("older version"));
-        Assert.That(Host.State.Services, Is.Empty);
-    }
-
-    [Test]
-    public async Task An_older_node_outside_the_gateway_blocks_no_option()
-    {
-        await SucceedAsync("gateway update --constraint-add node.role==manager");
-        var older = ApiHost.SampleNode("old", "old");
-        await Host.ApplyAsync(Change.Create(older with
-        {
-            Description = older.Description with { Networking = new(), Capabilities = AgentCapabilities.Gateway },
-        }));
-        await SucceedAsync(Create("web", "--domain a.test --domain-compress"));
     }
 
     [Test]

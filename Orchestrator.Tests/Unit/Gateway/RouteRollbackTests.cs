@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Stacks;
 
@@ -12,9 +11,6 @@ internal sealed class RouteRollbackTests : RouteFixture
     [SetUp]
     public async Task CreateSecretsAsync()
     {
-        var node = Host.State.Node(FakeNode.Id)!;
-        var capabilities = node.Description.Capabilities | AgentCapabilities.DataSafety;
-        await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = capabilities } }));
         await CreateSecretAsync("all", Passwords);
         await CreateSecretAsync("few", Passwords);
         TestUsers.Expect(201, await Host.PostAsync("/configs/create", SecretBody("sorry", "<p>Back soon</p>")));

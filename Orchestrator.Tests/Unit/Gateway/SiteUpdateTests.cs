@@ -30,7 +30,6 @@ public sealed class SiteUpdateTests
     public void CreateCluster()
     {
         (_plane, _routed) = (NetworkedPlane.Create(), null);
-        _plane.Propose(new Transaction { Format = StoredKinds.CurrentFormat });
         AddNode(Node.Value, 1);
     }
 
@@ -192,31 +191,6 @@ public sealed class SiteUpdateTests
         Assert.That((Serving().Length, IsHolding, HoldsConnections), Is.EqualTo((0, true, true)));
         Finish();
         Assert.That(_plane.Running(_id).Single().Revision, Is.EqualTo(1));
-    }
-
-    [TestCase(4, true, false)]
-    [TestCase(5, false, false)]
-    [TestCase(5, true, true)]
-    public void The_leader_runs_the_min_ready_period_for_an_older_node(int seconds, bool listens, bool serves)
-    {
-        Start(1);
-        _plane.ChangeNode("one", node => node with
-        {
-            Description = node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.DataSafety },
-        });
-        Update();
-        var id = Newest.Id;
-        var status = Newest.Status with
-        {
-            State = TaskState.Running, Container = new() { Pid = 7 }, Detected = new() { Listening = listens ? [80] : [] },
-        };
-        ReportedStatus[] reports = [new(Node, new TaskStatusUpdate { TaskId = id, Status = status })];
-        _plane.Apply([.. StatusDecision.Decide(_plane.State, reports, _plane.Now)]);
-        Assert.That(Serving(), Does.Not.Contain(id));
-        _plane.Advance(TimeSpan.FromSeconds(seconds));
-        foreach (var change in StatusDecision.Decide(_plane.State, reports, _plane.Now))
-            _plane.Apply(change);
-        Assert.That(Serving().Contains(id), Is.EqualTo(serves));
     }
 
     [Test]

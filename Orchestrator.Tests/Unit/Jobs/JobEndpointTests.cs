@@ -2,7 +2,6 @@ using System.Globalization;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Support.CommandLine;
 
@@ -16,11 +15,7 @@ public sealed class JobEndpointTests
     private ApiHost _host = null!;
 
     [SetUp]
-    public async Task StartAsync()
-    {
-        _host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await RaiseFormatAsync(Formats.Secrets);
-    }
+    public async Task StartAsync() => _host = await ApiHost.StartManagerAsync();
 
     [TearDown]
     public async Task StopAsync() => await _host.DisposeAsync();
@@ -34,7 +29,6 @@ public sealed class JobEndpointTests
     [TestCase("@weekly", "12-27 01-03")]
     public async Task Day_of_month_and_weekday_combine_as_in_crontab(string schedule, string days)
     {
-        await RaiseFormatAsync(Formats.Volumes);
         await CreateAsync("job", "--mode", "replicated-job", "--schedule", schedule);
         Assert.That(NextDays(), Is.EqualTo(days));
     }
@@ -55,9 +49,7 @@ public sealed class JobEndpointTests
             },
         })]);
         await SucceedAsync("update", "-d", "--env-add", "A=1", "job");
-        Assert.That((await RunAsync("update", "-d", "--schedule", "0 4 1 * MON", "job")).Error, Does.Contain("not available yet"));
 
-        await RaiseFormatAsync(Formats.Volumes);
         await SucceedAsync("update", "-d", "--env-add", "A=2", "job");
         Assert.That(NextDays(), Is.EqualTo("02-01 03-01"));
         await SucceedAsync("update", "-d", "--schedule", "0 4 1 * MON", "job");
@@ -90,9 +82,6 @@ public sealed class JobEndpointTests
         var first = schedule!.NextAfter(Friday)!.Value;
         return string.Create(CultureInfo.InvariantCulture, $"{first:MM-dd} {schedule.NextAfter(first):MM-dd}");
     }
-
-    private async Task RaiseFormatAsync(int format) =>
-        await _host.Proposer.ProposeAsync(new Transaction { Format = format }, CancellationToken.None);
 
     private Task CreateAsync(string name, params string[] flags) =>
         SucceedAsync(["create", "-d", "--no-resolve-image", "--name", name, .. flags, "app"]);

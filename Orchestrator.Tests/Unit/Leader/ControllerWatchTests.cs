@@ -1,6 +1,5 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Leader;
 
@@ -20,10 +19,6 @@ public sealed class ControllerWatchTests
     [Test]
     public void A_full_resync_is_delivered() =>
         Assert.That(Received(new(StateSnapshot.Empty, null)), Is.EqualTo("all"));
-
-    [Test]
-    public void A_level_change_is_delivered() =>
-        Assert.That(Received(new(new StateSnapshot { Format = Formats.Volumes }, [Unwatched])), Is.Empty);
 
     private static string? Received(StateChange change)
     {

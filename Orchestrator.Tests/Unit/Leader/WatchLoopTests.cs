@@ -13,19 +13,18 @@ public sealed class WatchLoopTests
     private readonly StateStore _store = new();
 
     [Test]
-    public async Task Unrelated_commits_run_no_step_but_a_new_level_does(CancellationToken ct)
+    public async Task Unrelated_commits_run_no_step_but_a_watched_one_does(CancellationToken ct)
     {
         var seen = Channel.CreateBounded<bool>(10);
-        var services = new TableSet(Table.Services);
         var loop = RunAsync(
-            [() => new(OnChange: change => seen.Writer.TryWrite(true) && services.IsAffectedBy(change))], ct);
+            [() => new(OnChange: change => seen.Writer.TryWrite(true) && change.Snapshot.Nodes.ContainsKey("watched"))], ct);
         foreach (var name in new[] { "a", "b", "c" })
         {
             AddNode(name);
             await seen.Reader.ReadAsync(ct);
         }
         Assert.That(loop.IsCompleted, Is.False);
-        _store.Apply(_store.Current.Index + 1, new Transaction { Format = Transaction.CurrentFormat });
+        AddNode("watched");
         await loop;
     }
 

@@ -25,7 +25,6 @@ public sealed class ClusterNamesTests
     [SetUp]
     public void SetUp()
     {
-        _plane.Propose(new Transaction { Format = Formats.Volumes });
         _plane.AddNetwork("net");
         _plane.AddNetworkedNode("one", 1);
         _plane.AddNetworkedNode("two", 2);

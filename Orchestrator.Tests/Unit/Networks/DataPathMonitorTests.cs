@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Leader.Networks;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Networks;
@@ -36,7 +35,6 @@ public sealed class DataPathMonitorTests
     public async Task The_dispatcher_resumes_probing_when_a_node_goes_down(CancellationToken ct)
     {
         var plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Formats.Volumes });
         plane.AddNetworkedNode("one", 1);
         plane.AddNetworkedTask(plane.AddNetworkedService("web", publishes: true), "t1", "one");
         var (store, time) = (new StateStore(), new FakeTimeProvider());
@@ -63,7 +61,6 @@ public sealed class DataPathMonitorTests
     public async Task The_last_task_stays_in_the_load_balancer_while_the_data_path_of_its_node_responds()
     {
         var plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Formats.Volumes });
         plane.AddNetworkedNode("one", 1);
         var web = plane.AddNetworkedService("web", publishes: true);
         plane.AddNetworkedTask(web, "t1", "one");

@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Dns;
@@ -18,7 +17,6 @@ internal sealed class FormerNetworksTests
     public void SetUp()
     {
         _plane = NetworkedPlane.Create();
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddNetwork("front");
         _plane.AddNetwork("back");
         _plane.AddNetworkedNode("one", 1);

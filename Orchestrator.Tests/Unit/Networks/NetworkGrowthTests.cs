@@ -1,7 +1,6 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Networks;
@@ -15,13 +14,13 @@ public sealed class NetworkGrowthTests
     public void Found()
     {
         plane.AddCluster();
-        AddNode("a", 1, isCurrent: true);
+        AddNode("a", 1);
     }
 
     [Test]
     public void A_network_doubles_past_its_neighbours_and_running_tasks_keep_their_addresses()
     {
-        var service = Fill(Formats.Volumes);
+        var service = Fill();
         plane.AddNetwork("next");
         var before = Addresses(service);
         Grow();
@@ -35,25 +34,25 @@ public sealed class NetworkGrowthTests
     [Test]
     public void A_subnet_that_another_network_took_meanwhile_is_refused()
     {
-        Fill(Formats.Volumes);
+        Fill();
         var growth = Decide().Single();
         plane.AddNetwork("faster");
         Assert.That(plane.Propose(growth).Rejection, Is.Not.Null);
     }
 
-    [TestCase(Formats.Volumes, "10.7.0.0/24")]
-    [TestCase(Formats.Secrets, "")]
-    public void Nothing_grows_with_an_explicit_subnet_or_an_older_manager(int level, string subnet)
+    [Test]
+    public void Nothing_grows_with_an_explicit_subnet()
     {
-        Fill(level, subnet);
+        Fill("10.7.0.0/24");
         Assert.That(Decide(), Is.Empty);
     }
 
     [Test]
-    public void An_older_node_holds_growth_back_and_gets_no_task_of_a_grown_network()
+    public void An_outdated_node_holds_growth_back_and_gets_no_task_of_a_grown_network()
     {
-        var service = Fill(Formats.Volumes);
-        AddNode("old", 2, isCurrent: false);
+        var service = Fill();
+        AddNode("old", 2);
+        plane.ChangeNode("old", ControlPlane.Outdated);
         Assert.That(Decide(), Is.Empty);
         plane.SetNodeState("old", NodeState.Down);
         plane.Propose(Decide().Single());
@@ -68,7 +67,7 @@ public sealed class NetworkGrowthTests
     {
         var (controller, checks) = (new NetworkController(), 0);
         Assert.That(Check(), Is.Empty);
-        Fill(Formats.Volumes);
+        Fill();
         Assert.That(Check(), Is.Not.Empty);
         plane.Propose(Check().Single());
         Assert.That(Check(), Is.Empty);
@@ -84,14 +83,14 @@ public sealed class NetworkGrowthTests
     public void Automatic_subnets_avoid_the_routes_of_every_node(string pool, string routes, string subnet)
     {
         plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { AddressPools = pool == "" ? [] : [pool] } });
-        AddNode("b", 2, isCurrent: true, routes.Split(' '));
+        AddNode("b", 2, routes.Split(' '));
         Assert.That(plane.AddNetwork("net").Subnet, Is.EqualTo(subnet));
     }
 
     [Test]
     public void Ingress_avoids_the_routes_of_the_founder_and_doctor_reports_those_of_later_nodes()
     {
-        var node = AddNode("b", 2, isCurrent: true, "10.0.0.0/16");
+        var node = AddNode("b", 2, "10.0.0.0/16");
         var ingress = IngressNetwork.New(StateSnapshot.Empty, plane.State.Cluster!, new NetworkId("new"), plane.Now, node);
         Assert.That(ingress.Network.Subnet, Is.EqualTo("10.1.0.0/24"));
         Assert.That(
@@ -99,15 +98,14 @@ public sealed class NetworkGrowthTests
             Is.EqualTo("subnet 10.0.0.0/24 of network ingress overlaps the route to 10.0.0.0/16 on node b"));
     }
 
-    private Node AddNode(string name, int number, bool isCurrent, params string[] routes) => plane.AddNode(name, node => node with
+    private Node AddNode(string name, int number, params string[] routes) => plane.AddNode(name, node => node with
     {
         Number = number,
-        Description = node.Description with { Networking = new() { SupportsExtraSubnets = isCurrent, Routes = [.. routes] } },
+        Description = node.Description with { Networking = new() { Routes = [.. routes] } },
     });
 
-    private ServiceId Fill(int level, string subnet = "")
+    private ServiceId Fill(string subnet = "")
     {
-        plane.Propose(new Transaction { Format = level });
         plane.AddNetwork("net", spec => spec with { Pools = [new AddressPool { Subnet = subnet }] });
         var service = plane.AddNetworkedService("web", publishes: false, "net");
         plane.Scale(service, 600);

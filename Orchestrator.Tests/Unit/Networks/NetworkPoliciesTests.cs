@@ -15,7 +15,6 @@ public sealed class NetworkPoliciesTests
     public void CreateCluster()
     {
         _plane = NetworkedPlane.Create();
-        _plane.Propose(new Transaction { Format = Formats.Gateway });
         _plane.AddNetwork("back");
     }
 

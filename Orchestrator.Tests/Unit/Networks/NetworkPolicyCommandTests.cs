@@ -81,12 +81,8 @@ public sealed class NetworkPolicyCommandTests
     [Test]
     public async Task A_policy_is_refused_while_a_node_would_ignore_it([Values("--allow-from web", "--bandwidth-out 1mbit")] string flags)
     {
-        var node = _host.State.Node(FakeNode.Id)!;
-        await _host.ApplyAsync(Change.Update(node with
-        {
-            Description = node.Description with { Networking = new NodeNetworking(), Capabilities = AgentCapabilities.None },
-        }));
-        Assert.That((await RunAsync($"{Create} db --network back {flags} app")).Error, Does.Contain("runs an older version"));
+        await _host.ApplyAsync(Change.Update(ControlPlane.Outdated(_host.State.Node(FakeNode.Id)!)));
+        Assert.That((await RunAsync($"{Create} db --network back {flags} app")).Error, Does.Contain("node manager1 runs swarmnet 0.5.0"));
     }
 
     [Test]
@@ -111,19 +107,6 @@ public sealed class NetworkPolicyCommandTests
             """).RunAsync("deploy --detach --resolve-image never shop");
         Assert.That((outcome.ExitCode, outcome.Error), Is.EqualTo((0, "")));
         Assert.That(LabelDiagnosis.Of(_host.State).Single().Summary, Does.Contain("shop_db").And.Contain("there is no service reports"));
-    }
-
-    [TestCase("8080:80", true)]
-    [TestCase("mode=host,target=80,published=8080", false)]
-    public async Task An_egress_limit_warns_about_the_routing_mesh_of_an_older_node(string port, bool warns)
-    {
-        var older = ApiHost.SampleNode("old", "old");
-        await _host.ApplyAsync(Change.Create(older with
-        {
-            Description = older.Description with { Networking = new(), Capabilities = AgentCapabilities.Gateway },
-        }));
-        var warnings = await WarningsAsync($"{Create} db --network back -p {port} --bandwidth-out 10mbit app");
-        Assert.That(warnings.Contains("node old runs an older version"), Is.EqualTo(warns), warnings);
     }
 
     private Task<CliOutcome> RunAsync(string line) => CliRun.RunAsync(["-H", Address, .. line.Split(' ')]);

@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.NodeAgent.Networks;
@@ -40,7 +39,6 @@ public sealed class OwnNameTests
         var task = Start("first");
         if (isIsolated)
         {
-            _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
             _plane.ChangeTask("first", one => one with { IsIsolated = true });
         }
         Assert.That((Resolve(task), Resolve(_client)), Is.EqualTo((AddressOf(task), VirtualIp)));

@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Manager.Sessions.Networks;
@@ -123,15 +122,12 @@ public sealed class PrimaryNameTests
     }
 
     [Test]
-    public void An_older_node_gets_no_clients_and_has_no_primary()
+    public void An_older_node_has_no_primary()
     {
         _plane.ReportRole(_first);
         AssertLeadsTo(_first);
         _plane.ChangeNode("two", node => node with { Description = node.Description with { Capabilities = default } });
         AssertLeadsTo(null);
-        var (used, other) = (_plane.State.NetworkNamed("net")!, _plane.AddNetwork("other"));
-        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [used]), Is.EqualTo(AgentCapabilities.RoleProbes));
-        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [other]), Is.EqualTo(AgentCapabilities.None));
     }
 
     private void AssertLeadsTo(ServiceTask? primary)

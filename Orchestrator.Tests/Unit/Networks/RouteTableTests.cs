@@ -142,7 +142,6 @@ public sealed class RouteTableTests
     [TestCase(MountType.Bind, "/srv/db", TaskState.Running)]
     public void A_task_with_data_keeps_its_route_while_its_node_carries_traffic(MountType type, string source, TaskState state)
     {
-        plane.Propose(new Transaction { Format = Formats.Volumes });
         var mount = new Mount { Type = type, Source = source, Target = "/data" };
         plane.UpdateService(web, spec => Tests.Unit.Volumes.VolumeCluster.Mounting(spec, mount), template: true);
         plane.AddNetworkedTask(web, "t2", "two", state);

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Nodes;
@@ -11,7 +10,6 @@ internal sealed class FullDiskPlacementTests
 
     public FullDiskPlacementTests()
     {
-        _plane.Propose(new() { Format = Transaction.CurrentFormat });
         _plane.AddCluster();
         _plane.AddNode("a");
     }

@@ -1,7 +1,6 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Nodes;
 
@@ -42,7 +41,6 @@ public sealed class GentleEvictionTests
     [Test]
     public void The_deadline_of_a_drain_does_not_count_from_an_earlier_rebalancing()
     {
-        plane.Propose(new Transaction { Format = Formats.Lifecycle });
         var old = plane.Running(Converged("web", 1)).Single();
         Evict(old);
         plane.Settle();
@@ -176,7 +174,7 @@ public sealed class GentleEvictionTests
     [Test]
     public void An_update_meanwhile_reaches_every_slot_once()
     {
-        var id = Converged("web", 3, spec => spec with { Update = new UpdatePolicy { Parallelism = 2 } });
+        var id = Converged("web", 3, spec => spec with { Update = new UpdatePolicy { Parallelism = 2, Monitor = TimeSpan.Zero } });
         foreach (var task in plane.Running(id))
             Evict(task);
         plane.Settle();

@@ -1,9 +1,7 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Nodes;
 
@@ -20,7 +18,6 @@ internal sealed class MemoryPressureTests
     {
         _used.Clear();
         _plane = new ControlPlane();
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddCluster();
         _plane.AddNode("a");
         SetEviction("true");
@@ -164,15 +161,6 @@ internal sealed class MemoryPressureTests
         _plane.Converge();
         var attributes = _plane.State.Events.ToSerialized().Events.SelectMany(one => one.Attributes).Select(pair => $"{pair.Key}={pair.Value}").ToArray();
         Assert.That(attributes, Has.One.EqualTo("memorypressure.new=true").And.One.StartsWith("reason=evicted under memory pressure"));
-    }
-
-    [Test]
-    public void The_pressure_is_not_stored_while_a_manager_is_older()
-    {
-        var node = _plane.State.Nodes["a"];
-        var description = node.Description.WithMemoryPressure(Reason);
-        Assert.That(MemoryPressure.Of(NodeChanges.Connected(node, description, "ip", _plane.Now, StateSnapshot.Empty)!), Is.Null);
-        Assert.That(MemoryPressure.Of(NodeChanges.Connected(node, description, "ip", _plane.Now, _plane.State)!), Is.EqualTo(Reason));
     }
 
     private ServiceId Add(string name, long mebibytes, Func<ServiceSpec, ServiceSpec>? change = null)

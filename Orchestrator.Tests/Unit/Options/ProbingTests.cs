@@ -59,18 +59,6 @@ public sealed class ProbingTests
         Assert.That(OptionRules.Validate(SpecOf(("swarmnet.live.tcp", "80"), ("swarmnet." + name, text))), Does.StartWith(problem));
 
     [Test]
-    public void Only_the_released_settings_run_on_older_nodes()
-    {
-        string[] released = ["cmd", "http", "tcp", "interval", "timeout", "start-period", "retries"];
-        foreach (var kind in ProbeOptions.Kinds.Remove(ServiceOptions.Primary))
-            foreach (var option in kind.All)
-                Assert.That((option.RequiredFormat, option.RequiredCapability), Is.EqualTo(
-                    kind != ServiceOptions.Startup && released.Contains(option.Label[kind.Prefix.Length..])
-                        ? (8, AgentCapabilities.ProbesAndFencing)
-                        : (14, AgentCapabilities.Pods)), option.Label);
-    }
-
-    [Test]
     public void A_flag_takes_a_single_header_without_json() => Assert.That(
         ProbeSyntax.Headers.Parse(ProbeSyntax.Headers.Normalize("If-Match: \"a\"")).Value.Single(), Is.EqualTo("If-Match: \"a\""));
 

@@ -1,6 +1,5 @@
 using Orchestrator.Client.Specs;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Rules;
@@ -10,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Options;
 public sealed class ServiceOptionsTests
 {
     [Test]
-    public void Every_option_has_a_valid_default_a_known_format_and_flags()
+    public void Every_option_has_a_valid_default_and_flags()
     {
         var create = SpecBuilder.CreateOptions().Select(flag => flag.Name).ToArray();
         var update = SpecBuilder.UpdateOptions().Select(flag => flag.Name).ToArray();
@@ -20,7 +19,6 @@ public sealed class ServiceOptionsTests
         {
             Assert.That(option.Label, Does.StartWith(LabelNames.Prefix));
             Assert.That(option.Validate(option.Default), Is.Null);
-            Assert.That(option.RequiredFormat, Is.AtMost(Transaction.CurrentFormat), option.Label);
             Assert.That(create, Does.Contain(option.Flag));
             Assert.That(update, Does.Contain(option.Flag).Or.Contain(option.Flag + "-add"));
         }
@@ -48,24 +46,21 @@ public sealed class ServiceOptionsTests
             + (option.AllowedOnContainer ? " Also a container label." : "") + " |";
     }
 
-    [TestCase("network-from=db volumes-from=db:ro", true, 0, AgentCapabilities.None)]
-    [TestCase("exclusive=true ready.tcp=80 live.cmd=x live.retries=3 ready.timeout=x live.unknown=1", true, 8, AgentCapabilities.ProbesAndFencing)]
-    [TestCase("exclusive=false exclusive=yes pull=missing publish-not-ready=false unknown=1", false, 0, AgentCapabilities.None)]
-    [TestCase("strategy=random affinities=[] priority=1 preempt=true rebalance=auto balance=source", false, 0, AgentCapabilities.None)]
-    [TestCase("schedule=@daily schedule.timezone=UTC schedule.concurrency=forbid schedule.missed=skip", false, 0, AgentCapabilities.None)]
-    [TestCase("backoff-limit=1 ttl-after-finished=1h", false, 0, AgentCapabilities.None)]
-    [TestCase("pull=always pull=never pull=x", false, 7, AgentCapabilities.PullPolicies)]
-    [TestCase("depends-on=db update-canary=0 update-deadline=1m max-unavailable=1 reschedule=0s", false, 8, AgentCapabilities.None)]
-    [TestCase("volume-failover=false publish-not-ready=true", false, 10, AgentCapabilities.None)]
-    public void Stored_labels_keep_their_template_identity_and_requirements(
-        string labels, bool replacesTasks, int format, AgentCapabilities abilities)
+    [TestCase("network-from=db volumes-from=db:ro", true)]
+    [TestCase("exclusive=true ready.tcp=80 live.cmd=x live.retries=3 ready.timeout=x live.unknown=1", true)]
+    [TestCase("exclusive=false exclusive=yes pull=missing publish-not-ready=false unknown=1", false)]
+    [TestCase("strategy=random affinities=[] priority=1 preempt=true rebalance=auto balance=source", false)]
+    [TestCase("schedule=@daily schedule.timezone=UTC schedule.concurrency=forbid schedule.missed=skip", false)]
+    [TestCase("backoff-limit=1 ttl-after-finished=1h", false)]
+    [TestCase("pull=always pull=never pull=x", false)]
+    [TestCase("depends-on=db update-canary=0 update-deadline=1m max-unavailable=1 reschedule=0s", false)]
+    [TestCase("volume-failover=false publish-not-ready=true", false)]
+    public void Stored_labels_keep_their_template_identity(string labels, bool replacesTasks)
     {
         foreach (var label in labels.Split(' '))
         {
             var spec = Spec(label);
             Assert.That(TemplateIdentity.AreEquivalent(spec, Spec("")), Is.EqualTo(!replacesTasks), label);
-            Assert.That(OptionRules.Active(spec).SingleOrDefault()?.RequiredFormat ?? 0, Is.EqualTo(format), label);
-            Assert.That(OptionRules.RequiredCapabilities(spec, spec), Is.EqualTo(abilities), label);
         }
     }
 

@@ -107,27 +107,24 @@ public sealed class PluginCommandTests
             _ => throw new NodeStreamException(DialBackOutcome.Sent),
         });
         _host.Context.Manager = _host.Context.Manager! with { Streams = nodes };
-        foreach (var node in "has lacks mute old".Split(' ').Select(name => ApiHost.SampleNode(name, name)))
-            await _host.ApplyAsync(Change.Create(
-                node.Key == "old" ? node : node with { Description = node.Description with { Capabilities = AgentCapabilities.Plugins } }));
+        foreach (var node in "has lacks mute".Split(' ').Select(name => ApiHost.SampleNode(name, name)))
+            await _host.ApplyAsync(Change.Create(node));
 
         await SucceedAsync("plugin enable -d demo token=a");
         Assert.That(nodes.Opened, Is.Empty, "workers do not need an admission plugin");
         Assert.That((await RunAsync("plugin enable sink")).Error,
-            Does.Contain("cannot run on 2 nodes (lacks: it is not in the node's plugin directory; old: the node runs an older version"));
+            Does.Contain("cannot run on 1 node (lacks: it is not in the node's plugin directory"));
         var forced = await RunAsync("plugin enable --force sink");
         Assert.That(forced.Error, Does.Contain("could not be checked on 1 node (mute").And.Contain("not running on has: it exited"));
         Assert.That(forced.ExitCode, Is.EqualTo(1));
         Assert.That(await SucceedAsync("plugin ls --format {{.Name}}:{{.Status}}"),
-            Is.EqualTo("demo:1 starting\nsink:1 starting, 1 failed, 1 missing, 1 unknown, 1 unsupported\n"));
-        Assert.That(nodes.Opened.Select(opened => opened.Node.Value), Does.Not.Contain("old"));
+            Is.EqualTo("demo:1 starting\nsink:1 starting, 1 failed, 1 missing, 1 unknown\n"));
 
         var findings = await PluginDiagnosis.RunAsync(_host.Context, _host.Context.Manager, CancellationToken.None);
         Assert.That(string.Join('\n', findings.Select(finding => $"{finding.Severity} {finding.Summary.Split(':')[0]}")), Is.EqualTo("""
             Warn plugin demo on node manager1 is starting
             Error plugin sink on node has is failing
             Error plugin sink on node lacks cannot run
-            Error plugin sink on node old cannot run
             Warn plugin sink on node manager1 is starting
             Warn plugin sink on node mute cannot be checked
             Warn plugin sink is installed in different versions
@@ -176,14 +173,6 @@ public sealed class PluginCommandTests
         TestUsers.Expect(403, await operatorUser.GetAsync("/swarmnet/v1/plugins"));
         TestUsers.Expect(403, await operatorUser.PostAsync("/swarmnet/v1/plugins/demo/disable", ""));
         TestUsers.Expect(200, await admin.PostAsync("/swarmnet/v1/plugins/demo/enable", """{"Settings":{"token":"a"}}"""));
-    }
-
-    [Test]
-    public async Task Plugins_are_refused_while_a_manager_is_older()
-    {
-        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        Assert.That(TestUsers.Expect(503, await older.PostAsync("/swarmnet/v1/plugins/demo/enable", "{}")).Message,
-            Does.StartWith("plugins are not available yet"));
     }
 
     private async Task<IEnumerable<string>> DiagnoseAsync() =>

@@ -1,22 +1,14 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Probes;
 
 public sealed class RoleOptionTests
 {
-    [TestCase("Replicated", AgentCapabilities.RoleProbes, 201, "ID")]
-    [TestCase("Replicated", AgentCapabilities.Pods, 503, "runs an older version")]
-    [TestCase("ReplicatedJob", AgentCapabilities.RoleProbes, 400, "requires mode replicated or global")]
-    public async Task The_probe_is_refused_for_jobs_and_beside_older_nodes(
-        string mode, AgentCapabilities abilities, int status, string text)
+    [TestCase("Replicated", 201, "ID")]
+    [TestCase("ReplicatedJob", 400, "requires mode replicated or global")]
+    public async Task The_probe_is_refused_for_jobs(string mode, int status, string text)
     {
         await using var host = await ApiHost.StartManagerAsync();
-        var node = host.State.Node(FakeNode.Id)!;
-        await host.ApplyAsync(Change.Update(node with
-        {
-            Description = node.Description with { Networking = new NodeNetworking(), Capabilities = abilities },
-        }));
         var answer = await host.PostAsync("/services/create", $$"""
             { "Name": "db", "Labels": { "swarmnet.primary.tcp": "80" }, "Mode": { "{{mode}}": {} },
               "TaskTemplate": { "ContainerSpec": { "Image": "i" } } }

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Probes;
@@ -12,7 +10,6 @@ internal static class Roles
 
     public static void EnableRoles(this ControlPlane plane)
     {
-        plane.Propose(new Transaction { Format = Formats.DataSafety });
         foreach (var name in plane.State.Nodes.Keys)
             plane.ChangeNode(name, node => node with
             {

@@ -19,7 +19,6 @@ public sealed class ProblemTests
     [SetUp]
     public void SetUp()
     {
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddCluster();
         _plane.AddNode("n1");
         _plane.AddNode("n2");
@@ -51,6 +50,16 @@ public sealed class ProblemTests
         Assert.That(Ids, Is.Empty);
         _plane.Advance(TimeSpan.FromMinutes(10));
         Assert.That(Ids, Is.EqualTo(["webhook/chat"]));
+    }
+
+    [Test]
+    public void An_outdated_node_is_a_problem_until_it_is_upgraded()
+    {
+        _plane.ChangeNode("n2", ControlPlane.Outdated);
+        Assert.That(Ids, Is.EqualTo(["outdated/n2"]));
+
+        _plane.ChangeNode("n2", ControlPlane.Upgraded);
+        Assert.That(Ids, Is.Empty);
     }
 
     [Test]
@@ -421,17 +430,14 @@ public sealed class ProblemTests
     private static ServiceSpec On(ServiceSpec spec, string node) =>
         spec with { Template = spec.Template with { Placement = new() { Constraints = [$"node.id=={node}"] } } };
 
-    private static Node WithNamespaces(Node node) =>
-        ControlPlane.WithNetworks(node with { Description = node.Description with { Capabilities = AgentCapabilities.MultiTenancy } });
-
     /// <summary>The site declares that it needs the database on n1, and the worker does not.</summary>
     /// <returns>the worker</returns>
     private ServiceId AddShop(string ns)
     {
         if (ns.Length > 0)
             _plane.Apply(Change.Create(new ClusterNamespace { Name = ns, Meta = ObjectMeta.New(_plane.Now) }));
-        _plane.ChangeNode("n1", node => WithNamespaces(node) with { Number = 1 });
-        _plane.ChangeNode("n2", node => WithNamespaces(node) with { Number = 2 });
+        _plane.ChangeNode("n1", node => ControlPlane.WithNetworks(node) with { Number = 1 });
+        _plane.ChangeNode("n2", node => ControlPlane.WithNetworks(node) with { Number = 2 });
         var labels = StringMap.Empty.Add(StackLabels.Namespace, "shop");
         _plane.AddService("shop_db", 1, spec => On(spec, "n1") with { Labels = labels, Namespace = ns });
         _plane.AddService("shop_web", 1, spec => On(spec, "n2") with

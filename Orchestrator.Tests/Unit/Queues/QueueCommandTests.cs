@@ -1,9 +1,7 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
@@ -79,7 +77,6 @@ public sealed class QueueCommandTests
         await OutAsync("namespace update --quota-tasks 7 blue");
         await OutAsync("namespace update --weight 3 blue");
         Assert.That(string.Join(' ', Blue.Queue!.Describe()), Is.EqualTo("weight=3 guarantee.memory=12.5% reclaim=guarantee reclaimable=false"));
-        Assert.That(FormatRules.Of(Transaction.Of(Change.Update(Blue))), Is.EqualTo(Formats.Usage));
         Assert.That((await RunAsync("queue ls")).Error, Is.Empty);
 
         await OutAsync("namespace update --weight none --guarantee-memory none --reclaim never --reclaimable true blue");
@@ -112,16 +109,6 @@ public sealed class QueueCommandTests
             Expect(400, await _host.PostAsync(Update, $$"""{"Queue":{{queue}} }"""));
         Assert.That((Blue.Queue, Blue.Quota.Tasks), Is.EqualTo(((QueueSettings?)null, (long?)null)));
         await OutAsync("namespace update --guarantee-cpu 3 blue");
-    }
-
-    [Test]
-    public async Task Queue_settings_wait_for_the_upgrade_of_all_managers()
-    {
-        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await older.Proposer.ProposeAsync(new Transaction { Format = Formats.Pods }, CancellationToken.None);
-        await older.CreateNamespaceAsync("blue");
-        var refusal = Expect(503, await older.PostAsync(Update, """{"Queue":{"Weight":2}}"""));
-        Assert.That((string?)refusal.Json["code"], Is.EqualTo(ErrorCodes.UpgradeRequired));
     }
 
     private async Task CreateAsync(string space, string name, long cpus, long gibibytes) => Expect(201, await _host.PostAsync($"/ns/{space}/services/create", $$"""

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Queues;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Scheduling;
 
 namespace Orchestrator.Tests.Unit.Queues;
@@ -108,7 +107,7 @@ public sealed class QueueProperties
             var cluster = new GeneratedCluster(seed) { HasPriorities = seed % 2 == 0 };
             var state = cluster.Plane.State;
             var row = Change.Create(new ClusterNamespace { Name = Namespaces.Default, Queue = new() { Weight = 1 } });
-            var withQueue = StateStore.After(state, new Transaction { Changes = [row], Format = Formats.Usage }, out _)!;
+            var withQueue = StateStore.After(state, new Transaction { Changes = [row] }, out _)!;
             Assert.That(Placements(withQueue), Is.EqualTo(Placements(state)), $"seed {seed}");
 
             IEnumerable<string> Placements(StateSnapshot of) =>

@@ -4,7 +4,6 @@ using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Queues;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Scheduling;
@@ -26,7 +25,6 @@ internal sealed class QueueRig
     public QueueRig(int seed = 1)
     {
         (_seed, Plane) = (seed, new ControlPlane(seed));
-        Plane.Propose(new Transaction { Format = Formats.Usage });
     }
 
     public ControlPlane Plane { get; }

@@ -15,7 +15,7 @@ public sealed class GuessTests
     [Test]
     public void The_defaults_of_the_last_release_apply_only_where_it_has_stored_or_sent_none() => Assert.That(
         UsersOf(nameof(Version05Defaults)).Select(file => Path.GetFileName(file.Path)),
-        Is.EquivalentTo(["RevisionDefaults.cs", "SavedAssignments.cs", "DefaultsAdmission.cs"]));
+        Is.EquivalentTo(["RevisionDefaults.cs", "SavedAssignments.cs"]));
 
     [Test]
     public void The_manual_prints_the_table_and_the_table_gains_no_names()

@@ -1,9 +1,7 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Rebalancing;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
@@ -96,11 +94,9 @@ public sealed class HotNodeTests
         var before = _plane.State;
         _plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { Strategy = SchedulingStrategy.Usage } });
         Assert.That(_controller.KeysOf(_plane.Store.ChangeSince(before.Index)!, before), Is.Not.Empty);
-        Assert.That(FormatRules.Of(Transaction.Of(Change.Update(_plane.State.Cluster!))), Is.EqualTo(Formats.Usage));
     }
 
-    private void AddNode(string name) => _plane.AddNode(
-        name, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.UsageReports } });
+    private void AddNode(string name) => _plane.AddNode(name);
 
     private void Sample(double cores) => _plane.Usage = UsageReports.Exact(_plane.Now, _plane.State.Nodes.Values.Select(
         node => (node.Id, UsageReports.Of(_plane.State, node.Id, _ => new(cores, 0, 0, 0), UsageRates.Zero))));

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.NodeAgent.Runtime;
@@ -17,19 +16,9 @@ public sealed class NamespaceSchedulingTests
     [SetUp]
     public void SetUp()
     {
-        _plane.Propose(new Transaction { Format = Formats.Teams });
         _plane.Apply(Change.Create(new ClusterNamespace { Name = "blue" }), Change.Create(new ClusterNamespace { Name = "red" }));
         _plane.AddNode("one", ControlPlane.WithNetworks);
-        Upgrade(AgentCapabilities.MultiTenancy | AgentCapabilities.Volumes);
-    }
-
-    [Test]
-    public void An_older_node_gets_no_task_of_a_namespace()
-    {
-        Upgrade(AgentCapabilities.Volumes);
-        var (own, other) = (Add("", "web"), Add("blue", "web"));
-        Assert.That(_plane.Running(own), Has.Length.EqualTo(1));
-        Assert.That(_plane.Wanted(other).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
+        _plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.Volumes } });
     }
 
     [Test]
@@ -164,9 +153,6 @@ public sealed class NamespaceSchedulingTests
     [TestCase("a-name-that-is-too-long-for-a-namespace", 1, false)]
     public void The_prefix_does_not_count_towards_the_length_of_a_listed_volume(string space, int length, bool isListed) =>
         Assert.That(VolumeInventory.CanList(EngineNames.Of(space, new string('x', length))), Is.EqualTo(isListed));
-
-    private void Upgrade(AgentCapabilities abilities) =>
-        _plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = abilities } });
 
     private ServiceId Add(string space, string name, Func<ServiceSpec, ServiceSpec>? change = null)
     {

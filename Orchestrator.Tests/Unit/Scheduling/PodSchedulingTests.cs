@@ -11,8 +11,7 @@ namespace Orchestrator.Tests.Unit.Scheduling;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class PodSchedulingTests
 {
-    private const AgentCapabilities Older = AgentCapabilities.MultiTenancy | AgentCapabilities.Volumes | AgentCapabilities.TaskFiles;
-    private const AgentCapabilities Current = Older | AgentCapabilities.Pods;
+    private const AgentCapabilities Current = AgentCapabilities.Volumes | AgentCapabilities.TaskFiles;
 
     private static readonly Mount Data = new() { Type = MountType.Volume, Source = "data", Target = "/data" };
 
@@ -28,7 +27,6 @@ public sealed class PodSchedulingTests
     [SetUp]
     public void SetUp()
     {
-        _plane.Propose(new Transaction { Format = Formats.Pods });
         _plane.AddNode("one");
         SetAbilities(Current);
     }
@@ -55,35 +53,6 @@ public sealed class PodSchedulingTests
         _plane.Scale(id, 0);
         _plane.Converge();
         Assert.That(_plane.State.AllocatedOn(new NodeId("one")).MemoryBytes, Is.Zero);
-    }
-
-    [Test]
-    public void A_templated_file_with_a_new_field_needs_newer_managers_and_nodes()
-    {
-        SetAbilities(Older);
-        var secret = _plane.AddVersion("db") with { IsTemplate = true, Data = "{{.Task.IP}}"u8.ToArray() };
-        Assert.That((FormatRules.OfFile(secret), FormatRules.OfFile(secret with { IsTemplate = false })), Is.EqualTo((Formats.Pods, Formats.Secrets)));
-        _plane.Apply(Change.Update(secret));
-        var file = new FileReference { Id = secret.Id, Name = "db", Target = "db" };
-        var id = _plane.AddService("app", 1, spec => spec with { Template = spec.Template.MapContainers(main => main with { Secrets = [file] }) });
-        _plane.Converge();
-        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
-        SetAbilities(Current);
-        _plane.Converge();
-        Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
-    }
-
-    [Test]
-    public void A_mount_waits_for_a_process_node_that_has_volumes()
-    {
-        _plane.ChangeNode("one", node => node with { Description = node.Description with { Runtime = NodeDescription.ProcessRuntime } });
-        SetAbilities(AgentCapabilities.MultiTenancy);
-        var id = _plane.AddService("app", 1, spec => spec with { Template = spec.Template.MapContainers(main => main with { Mounts = [Data] }) });
-        _plane.Converge();
-        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
-        SetAbilities(Older);
-        _plane.Converge();
-        Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
     }
 
     [Test]
@@ -143,7 +112,7 @@ public sealed class PodSchedulingTests
     {
         var template = new TaskTemplate { Container = new() { Image = "app", Mounts = [Data] }, Resources = Reserving(1) };
         bool Read() => template.HasMounts() && !template.UsesFiles() && template.AllMounts().Length == 1
-            && template.AllSecrets().IsEmpty && template.TotalReservations() is not null && PodFeatures.FirstUsedBy(template) is null;
+            && template.AllSecrets().IsEmpty && template.TotalReservations() is not null;
         Assert.That(Read(), Is.True);
         var before = GC.GetAllocatedBytesForCurrentThread();
         _ = Read();

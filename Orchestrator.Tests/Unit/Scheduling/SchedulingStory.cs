@@ -129,8 +129,12 @@ internal sealed class SchedulingStory
         _plane.Advance(TimeSpan.FromMilliseconds(1)); // Creation times follow the scenario's order.
         foreach (var (_, secret) in settings.Where(setting => setting.Key == "secret"))
             _plane.Apply(Change.Create(new Secret { Id = new FileId(secret), Name = secret }));
-        _plane.AddService(name, replicas, spec => settings.Aggregate(spec, StorySettings.Apply));
+        _plane.AddService(name, replicas, spec => WithoutMonitoring(settings.Aggregate(spec, StorySettings.Apply)));
     }
+
+    /// <summary>No time passes in <c>place</c>, so an update must not wait for its first new task to prove itself.</summary>
+    private static ServiceSpec WithoutMonitoring(ServiceSpec spec) =>
+        spec with { Update = (spec.Update ?? new()) with { Monitor = TimeSpan.Zero } };
 
     private void Check(string name, (string Key, string Value)[] settings)
     {

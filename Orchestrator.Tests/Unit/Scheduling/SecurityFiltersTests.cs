@@ -13,38 +13,24 @@ public sealed class SecurityFiltersTests
     [TestCase("swarmnet.service-account", "bot", AgentCapabilities.TaskFiles, "not supported on 1 node")]
     public void A_task_waits_until_a_node_allows_its_host_access(string label, string value, AgentCapabilities ability, string reason)
     {
-        AddNode("old", AgentCapabilities.None);
-        AddNode("new", AgentCapabilities.MultiTenancy);
+        AddNode("new");
         var service = _plane.AddService("app", 1, spec => spec with { Labels = StringMap.Empty.Add(label, value) });
-        Assert.That(TasksOf(service).Single().Status.Error, Does.Contain(reason).And.Contain("too old on 1 node"));
+        Assert.That(TasksOf(service).Single().Status.Error, Does.Contain(reason));
 
-        _plane.ChangeNode("new", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.MultiTenancy | ability } });
+        _plane.ChangeNode("new", node => node with { Description = node.Description with { Capabilities = ability } });
         Assert.That(TasksOf(service).Single().NodeId, Is.EqualTo(new NodeId("new")));
-    }
-
-    [Test]
-    public void Older_agents_get_no_profiles_and_no_restricted_services([Values] bool hasProfile)
-    {
-        AddNode("old", AgentCapabilities.Volumes);
-        var container = new ContainerSpec { Image = "app", Profiles = hasProfile ? new() { Seccomp = SeccompMode.Default } : null };
-        var service = _plane.AddService("app", 1, spec => spec with
-        {
-            Restrictions = hasProfile ? HostRestrictions.None : HostRestrictions.NoHostVolumes,
-            Template = spec.Template with { Container = container },
-        });
-        Assert.That(TasksOf(service).Single().Status.Error, Does.Contain("too old on 1 node"));
     }
 
     [Test]
     public void A_restricted_service_is_never_placed_on_a_process_node()
     {
-        AddNode("bare", AgentCapabilities.MultiTenancy, "process");
+        AddNode("bare", "process");
         var free = _plane.AddService("free", 1);
         var restricted = _plane.AddService("restricted", 1, spec => spec with { Restrictions = HostRestrictions.NoProcessRuntime });
         Assert.That(TasksOf(free).Single().NodeId, Is.Not.Null);
         Assert.That(TasksOf(restricted).Single().Status.Error, Does.Contain("no permission for the process runtime on 1 node"));
 
-        AddNode("engine", AgentCapabilities.MultiTenancy);
+        AddNode("engine");
         _plane.UpdateService(free, spec => spec with { Restrictions = HostRestrictions.NoProcessRuntime, Mode = new() { Replicas = 4 } });
         var global = _plane.AddService("global", 0, spec => spec with
         {
@@ -54,8 +40,8 @@ public sealed class SecurityFiltersTests
         Assert.That(TasksOf(global).Concat(TasksOf(restricted)).Select(task => task.NodeId?.Value), Is.All.EqualTo("engine"));
     }
 
-    private void AddNode(string name, AgentCapabilities abilities, string runtime = "docker") =>
-        _plane.AddNode(name, node => node with { Description = node.Description with { Capabilities = abilities, Runtime = runtime } });
+    private void AddNode(string name, string runtime = "docker") =>
+        _plane.AddNode(name, node => node with { Description = node.Description with { Runtime = runtime } });
 
     private ServiceTask[] TasksOf(ServiceId service)
     {

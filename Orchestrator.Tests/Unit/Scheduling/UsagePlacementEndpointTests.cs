@@ -35,20 +35,6 @@ public sealed class UsagePlacementEndpointTests
     }
 
     [Test]
-    public async Task Every_setting_is_refused_while_a_manager_is_older()
-    {
-        await using var host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        string[] lines =
-        [
-            "update --strategy usage", "update --usage-weights cpu=2", "node update --label-add swarmnet.weight=2 manager1",
-            "service create --detach --no-resolve-image --strategy usage app",
-        ];
-        foreach (var line in lines)
-            Assert.That((await RunAsync(host, line)).Error, Does.Contain("not available yet"), line);
-        Assert.That((await RunAsync(host, "update --strategy binpack")).ExitCode, Is.Zero);
-    }
-
-    [Test]
     public async Task Explanations_plans_and_rebalancing_show_the_loads()
     {
         await using var host = await ApiHost.StartManagerAsync();

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Secrets;
 
@@ -9,9 +8,6 @@ namespace Orchestrator.Tests.Unit.Secrets;
 public sealed class FileVersionTests
 {
     private readonly ControlPlane plane = new();
-
-    [SetUp]
-    public void AllManagersAreNew() => plane.Propose(new Transaction { Format = Formats.Secrets });
 
     [Test]
     public void The_name_resolves_to_the_newest_version_and_five_unused_versions_are_kept()

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Gateway;
 using Orchestrator.Tests.Unit.Stacks;
@@ -29,7 +28,6 @@ internal sealed class SecretDriverTests : RouteFixture
         await SucceedAsync("secret create -d vault --driver-opt path=a db");
         await SucceedAsync(Create("web", "--secret db"));
         Assert.That((await SucceedAsync("secret ls --format {{.Name}}:{{.Driver}}")).Out, Is.EqualTo("db:vault\n"));
-        Assert.That(FormatRules.Of(Transaction.Of(Change.Create(Host.State.SecretNamed("db")!))), Is.EqualTo(Formats.Plugins));
 
         Assert.That((await SucceedAsync("secret update --refresh db")).Out, Is.EqualTo("db: version 2, rolling out to web\n"));
         Assert.That(Source(), Is.EqualTo("vault a 0"));
@@ -62,15 +60,6 @@ internal sealed class SecretDriverTests : RouteFixture
             ("config", """ "Driver":{"Name":"vault"} """, "only secrets"),
         ])
             Assert.That(Expect(400, await Host.PostAsync($"/{kind}s/create", $$"""{"Name":"a",{{fields}}}""")).Message, Does.Contain(message));
-    }
-
-    [Test]
-    public async Task An_older_manager_holds_the_feature_back()
-    {
-        await using var host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await host.Proposer.ProposeAsync(new Transaction { Format = Formats.Usage }, CancellationToken.None);
-        Assert.That(Expect(503, await host.PostAsync("/secrets/create", """{"Name":"a","Driver":{"Name":"vault"}}""")).Message,
-            Does.StartWith("secrets with a driver are not available yet"));
     }
 
     [Test]
@@ -109,20 +98,5 @@ internal sealed class SecretDriverTests : RouteFixture
 
         StackFolder Stack(string source, string keys = "secrets: [db]") =>
             new(Address, $"services: {{ web: {{ image: app, {keys} }} }}\nsecrets: {{ db: {{ {source} }} }}");
-    }
-
-    [Test]
-    public async Task Tasks_are_placed_only_on_agents_that_know_drivers()
-    {
-        await SucceedAsync("secret create -d vault db");
-        Assert.That(await PlanAsync(AgentCapabilities.TaskFiles), Does.Contain("too old"));
-        Assert.That(await PlanAsync(AgentCapabilities.TaskFiles | AgentCapabilities.SecretDrivers), Does.Not.Contain("too old").And.Contain("manager1"));
-
-        async Task<string> PlanAsync(AgentCapabilities abilities)
-        {
-            var node = Host.State.Node(FakeNode.Id)!;
-            await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = abilities } }));
-            return (await RunAsync(Create("web", "--dry-run --secret db"))).Out;
-        }
     }
 }

@@ -134,16 +134,6 @@ public sealed class SecretEndpointTests
         Assert.That(host.State.Secrets, Is.Empty);
     }
 
-    [Test]
-    public async Task Secrets_cannot_be_created_while_a_manager_runs_an_older_version()
-    {
-        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        Assert.That((await older.GetAsync("/secrets")).Body.Trim(), Is.EqualTo("[]"));
-        var answer = await older.PostAsync("/secrets/create", """{"Name":"db","Data":"aGVsbG8="}""");
-        Assert.That(answer.Status, Is.EqualTo(503));
-        Assert.That(answer.Message, Does.StartWith("secrets are not available yet: "));
-    }
-
     [TestCase("", "db", "x", "0", "malformed secret reference: both ID and name are required")]
     [TestCase("1", "", "x", "0", "malformed secret reference: both ID and name are required")]
     [TestCase("1", "db", "", "0", "malformed secret reference, no target provided: db needs a File.Name")]

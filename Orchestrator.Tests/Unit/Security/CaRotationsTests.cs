@@ -1,7 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Tests.Support.Security;
@@ -34,7 +32,6 @@ public sealed class CaRotationsTests
         using var offline = _pki.Worker();
         var down = Row(offline) with { Status = new NodeStatus { State = NodeState.Down } };
         var trusting = Begin(_cluster);
-        Assert.That(FormatRules.OfCluster(trusting), Is.EqualTo(Formats.Teams));
         Assert.That(CaRotations.Advance(trusting, [Row(old), down]), Is.Null);
         Assert.That(CaRotations.Advance(trusting, [Row(old) with { Tls = null }]), Is.Null, "an older agent");
 

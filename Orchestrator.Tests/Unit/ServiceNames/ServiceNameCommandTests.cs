@@ -1,4 +1,3 @@
-using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
 
@@ -95,17 +94,12 @@ public sealed class ServiceNameCommandTests
     }
 
     [Test]
-    public async Task An_older_node_blocks_new_names_and_gets_no_tasks_on_their_network()
+    public async Task A_name_warns_about_an_outdated_node()
     {
         await SucceedAsync(Create);
-        var node = _host.State.Node(FakeNode.Id)!;
-        await _host.ApplyAsync(Change.Update(node with
-        {
-            Description = node.Description with { Networking = new NodeNetworking(), Capabilities = AgentCapabilities.Gateway },
-        }));
-        Assert.That((await RunAsync("service-name create other --network back")).Error, Does.Contain("runs an older version"));
-        Assert.That((await SucceedAsync("service-name update shop --port-add 80")).Error, Does.Contain("do not resolve the name"));
-        Assert.That(ServiceNameRequirements.Of(_host.State, [_host.State.NetworkNamed("back")!]), Is.EqualTo(AgentCapabilities.ServiceNames));
+        await _host.ApplyAsync(Change.Update(ControlPlane.Outdated(_host.State.Node(FakeNode.Id)!)));
+
+        Assert.That((await SucceedAsync("service-name update shop --port-add 80")).Error, Does.Contain("node manager1 may not resolve the name"));
     }
 
     [TestCase("--ordered --mode global", "requires mode replicated")]

@@ -29,7 +29,6 @@ public sealed class ServiceNameDnsTests
     [SetUp]
     public void SetUp()
     {
-        _plane.Propose(new Transaction { Format = Formats.Pods });
         _plane.AddNetwork("net");
         _plane.AddNetworkedNode("one", 1);
         _plane.AddNetworkedNode("two", 2);
@@ -175,7 +174,6 @@ public sealed class ServiceNameDnsTests
     [Test]
     public void A_name_and_a_published_port_can_lead_to_one_slot()
     {
-        _plane.Propose(new Transaction { Format = Formats.DataSafety });
         var db = Service("db");
         var port = new PortConfig { Name = "swarmnet.slot=2", Target = 80, Published = 30080, Mode = PublishMode.Ingress };
         _plane.Apply(Change.Update(_plane.State.Service(db)! with { IngressPorts = [port] }));

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
 using Orchestrator.Core.Guesses;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Services;
@@ -37,7 +36,7 @@ public sealed class ExplicitSettingsProperties
     private static async Task<List<string>> DecisionsAsync(int seed, Names names, bool isExplicit)
     {
         var random = new Random(seed);
-        await using var shop = await CommandCluster.StartAsync(Formats.Version06);
+        await using var shop = await CommandCluster.StartAsync();
         shop.RunsTasks = false;
         var target = Pick(Targets);
         var decisions = new List<string>();

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -15,7 +14,6 @@ public sealed class HandoverTests
     public void SetUp()
     {
         plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Formats.Volumes });
         plane.AddNetworkedNode("a", 1);
     }
 

@@ -4,7 +4,6 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -25,7 +24,6 @@ namespace Orchestrator.Tests.Unit.Services;
 /// <item><c>fence NODE</c>: the node reports that it stopped its exclusive tasks</item>
 /// <item><c>leader</c>: a leader change; the new leader knows only the stored state</item>
 /// <item><c>away SECONDS</c>: time passes without a leader; <c>run SECONDS</c>: controllers and agents run</item>
-/// <item><c>format NUMBER</c>: the managers are upgraded to that log format</item>
 /// <item><c>tasks NAME</c>: lists the service's tasks, newest first within a slot</item>
 /// </list>
 /// </summary>
@@ -41,7 +39,6 @@ internal sealed class LifecycleStory
     private LifecycleStory()
     {
         _began = _plane.Now;
-        _plane.Propose(new Transaction { Format = Formats.Lifecycle });
     }
 
     public static string Play(string text)
@@ -75,7 +72,6 @@ internal sealed class LifecycleStory
             case ["deploy", var name, ..]: Deploy(_plane.State.Service(Id(name))!, settings); break;
             case ["reboot", var node]: Reboot(new NodeId(node)); break;
             case ["fence", var node]: Fence(new NodeId(node)); break;
-            case ["format", var format]: _plane.Propose(new Transaction { Format = int.Parse(format, CultureInfo.InvariantCulture) }); break;
             case ["leader"]: _plane.ChangeLeader(); break;
             case ["away", var seconds]: _plane.Advance(Seconds(seconds)); break;
             case ["run", var seconds]: Run(_plane.Now + Seconds(seconds)); break;
@@ -92,7 +88,7 @@ internal sealed class LifecycleStory
     {
         if (_plane.State.Node(new NodeId(name)) is null)
             _plane.AddNode(name, node =>
-                node with { Description = node.Description with { Capabilities = AgentCapabilities.TaskFiles | AgentCapabilities.ProbesAndFencing | AgentCapabilities.Pods } });
+                node with { Description = node.Description with { Capabilities = AgentCapabilities.TaskFiles } });
         _plane.ChangeNode(name, node => settings.Aggregate(node, Tests.Unit.Scheduling.StorySettings.Apply) is var next
             && next.Status.State != node.Status.State ? next with { Status = next.Status with { Since = _plane.Now, Message = "", StoredConditions = null } } : next);
     }

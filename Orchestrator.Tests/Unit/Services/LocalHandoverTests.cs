@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.NodeAgent.Networks;
@@ -22,11 +21,11 @@ internal sealed class LocalHandoverTests
     }
 
     [Test]
-    public void An_exclusive_task_and_an_older_node_wait_for_the_managers()
+    public void An_exclusive_task_and_an_outdated_node_wait_for_the_managers()
     {
         var exclusive = Stopping(spec => spec with { Labels = spec.Labels.Add(ServiceOptions.Exclusive.Label, "true") });
         Assert.That(exclusive.Next.StartsAfter, Is.Null);
-        Assert.That(Stopping(missing: AgentCapabilities.DataSafety).Next.StartsAfter, Is.Null);
+        Assert.That(Stopping(isOutdated: true).Next.StartsAfter, Is.Null);
     }
 
     [Test]
@@ -65,7 +64,6 @@ internal sealed class LocalHandoverTests
     public void Without_managers_the_successor_gets_traffic_unless_another_task_serves([Values] bool hasPeer)
     {
         var plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Formats.DataSafety });
         plane.AddNetworkedNode("one", 1);
         var db = plane.AddNetworkedService("db", publishes: true);
         var next = plane.AddNetworkedTask(db, "t1", "one", TaskState.Ready);
@@ -78,21 +76,23 @@ internal sealed class LocalHandoverTests
     }
 
     private static (VolumeCluster Cluster, ServiceTask Next) Stopping(
-        Func<ServiceSpec, ServiceSpec>? change = null, AgentCapabilities missing = AgentCapabilities.None)
+        Func<ServiceSpec, ServiceSpec>? change = null, bool isOutdated = false)
     {
-        var cluster = new VolumeCluster(Formats.DataSafety);
-        var abilities = Enum.GetValues<AgentCapabilities>().Aggregate((all, one) => all | one) & ~missing;
+        var cluster = new VolumeCluster();
+        var abilities = Enum.GetValues<AgentCapabilities>().Aggregate((all, one) => all | one);
         foreach (var name in cluster.State.Nodes.Keys)
             cluster.Plane.ChangeNode(name, node => node with { Description = node.Description with { Capabilities = abilities } });
-        var next = Prepare(cluster, cluster.Create("db", VolumeCluster.Named("data"), change: change));
+        var next = Prepare(cluster, cluster.Create("db", VolumeCluster.Named("data"), change: change), isOutdated);
         Assert.That(cluster.State.Task(next.Restart!.Replaces)!.Desired, Is.EqualTo(TaskState.Shutdown));
         return (cluster, next);
     }
 
-    private static ServiceTask Prepare(VolumeCluster cluster, ServiceId db)
+    private static ServiceTask Prepare(VolumeCluster cluster, ServiceId db, bool isOutdated = false)
     {
         cluster.Plane.UpdateService(db, same => same, template: true);
         cluster.Plane.Settle();
+        if (isOutdated) // a leader of the previous release has placed the task
+            cluster.Plane.ChangeNode(cluster.Plane.Running(db).Single().NodeId!.Value.Value, ControlPlane.Outdated);
         cluster.Report(cluster.Plane.Wanted(db).MaxBy(task => task.Revision)!, TaskState.Ready);
         cluster.Plane.Settle();
         return cluster.Plane.Wanted(db).Single();

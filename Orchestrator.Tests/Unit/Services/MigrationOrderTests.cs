@@ -1,4 +1,3 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Services;
@@ -25,7 +24,7 @@ public sealed class MigrationOrderTests
     [Test]
     public void A_service_with_limited_restarts_waits_for_a_dependency_that_is_starting()
     {
-        var plane = new Volumes.VolumeCluster(Formats.Version05).Plane;
+        var plane = new Volumes.VolumeCluster().Plane;
         var db = plane.AddService("db", 1);
         var app = plane.AddService("app", 1, spec => spec with
         {

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -103,17 +102,9 @@ internal sealed class RemovalOrderTests
         Assert.That(Plane.State.Revisions, Is.Empty);
     }
 
-    [Test]
-    public async Task Nothing_is_deferred_while_an_older_manager_may_lead()
+    private async Task StartAsync()
     {
-        await StartAsync(Formats.DataSafety);
-        await RemoveAsync("stack rm -d shop");
-        Assert.That((Kept, Plane.State.Format), Is.EqualTo(("", Formats.DataSafety)));
-    }
-
-    private async Task StartAsync(int level = Formats.Version05)
-    {
-        _shop = await CommandCluster.StartAsync(level);
+        _shop = await CommandCluster.StartAsync();
         await _shop.SucceedAsync("network create net");
         await _shop.SucceedAsync($"{Create} db app");
         await _shop.SucceedAsync($"{Create} queue --depends-on db -p 8080:80 app");

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Services;
@@ -24,7 +23,7 @@ public sealed class ResolvedDefaultsTests
     private ContainerSpec Assigned => Cluster.AssignmentOf(Current).Template.Container;
 
     [SetUp]
-    public async Task StartAsync() => _shop = await CommandCluster.StartAsync(Formats.Version06);
+    public async Task StartAsync() => _shop = await CommandCluster.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
@@ -130,14 +129,11 @@ public sealed class ResolvedDefaultsTests
     }
 
     [Test]
-    public async Task A_service_of_the_last_release_keeps_its_defaults_and_its_task()
+    public async Task A_service_without_stored_defaults_keeps_its_defaults_and_its_task()
     {
-        await _shop.DisposeAsync();
-        _shop = await CommandCluster.StartAsync(Formats.Version05);
         await _shop.SucceedAsync($"{Create} redis sh -c redis-server");
         var task = Current;
-        Assert.That(Cluster.State.RevisionsOf(Database.Id).Single().StoredDefaults, Is.Null);
-        Cluster.Plane.Propose(new Transaction { Format = Formats.Version06 });
+        Cluster.Plane.Apply(Change.Update(Cluster.State.RevisionsOf(Database.Id).Single() with { StoredDefaults = null }));
         Cluster.Run();
         Assert.That((Current.Id, Assigned.StopGracePeriod), Is.EqualTo((task.Id, (TimeSpan?)TimeSpan.FromMinutes(2))));
         Assert.That(await _shop.SucceedAsync("service update -d --label-add a=b db"), Does.Contain("loses its default --stop-grace-period"));

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Services;
 
@@ -20,7 +19,6 @@ internal sealed class RollbackTargetTests
     public void A_rollback_undoes_the_last_change_other_than_scaling(string changes, string kept)
     {
         var plane = new ControlPlane();
-        plane.Propose(new() { Format = Transaction.CurrentFormat });
         plane.AddCluster();
         plane.AddNode("a");
         var web = plane.AddService("web", 1);

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Services;
@@ -14,7 +13,6 @@ public sealed class RollingUpdateTests
 
     public RollingUpdateTests()
     {
-        plane.Propose(new Transaction { Format = Formats.Lifecycle });
         foreach (var name in new[] { "a", "b", "c" })
             plane.AddNode(name);
     }

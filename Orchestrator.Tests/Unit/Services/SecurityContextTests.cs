@@ -87,14 +87,6 @@ public sealed class SecurityContextTests
         Assert.That(Stored.Template.Container is { Profiles: null, NoNewPrivileges: false });
     }
 
-    [Test]
-    public async Task The_context_is_refused_while_a_manager_is_older()
-    {
-        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        Expect(503, await older.PostAsync("/services/create", Spec("app", """ "Privileges":{"Seccomp":{"Mode":"default"}} """)));
-        Expect(503, await older.PostAsync("/services/create", Spec("app", service: Label("privileged", "true"))));
-    }
-
     private async Task CreateAsync(params string[] flags)
     {
         var created = await RunAsync(["service", "create", "-d", "--no-resolve-image", "--name", "app", .. flags, "app:1"]);

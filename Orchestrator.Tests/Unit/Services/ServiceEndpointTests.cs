@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Services;
 
@@ -163,17 +161,6 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task No_update_status_is_set_while_an_older_manager_may_lead()
-    {
-        await using var old = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        var service = await old.CreateServiceAsync("web");
-        await old.PostAsync($"/services/web/update?version={service.Meta.Version}",
-            """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app:2"}},"Mode":{"Replicated":{"Replicas":1}}}""");
-        Assert.That(old.State.ServiceNamed("web")!.Revision, Is.EqualTo(2));
-        Assert.That(old.State.ServiceNamed("web")!.UpdateStatus, Is.Null, "nobody would ever say that it is through");
-    }
-
-    [Test]
     public async Task A_rollback_swaps_the_specs_and_ignores_the_body()
     {
         await host.CreateServiceAsync("web");
@@ -281,8 +268,6 @@ public sealed class ServiceEndpointTests
     [Test]
     public async Task A_rollback_to_another_registry_has_its_credentials_again()
     {
-        await host.Proposer.ProposeAsync(
-            RecordSerializer.Serialize(new Transaction { Format = Formats.Images }), default);
         await PostWithAuthAsync("/services/create", """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"a.example.com/app"}}}""", Credentials[0]);
         var service = host.State.ServiceNamed("web")!;
         await PostWithAuthAsync($"/services/web/update?version={service.Meta.Version}",

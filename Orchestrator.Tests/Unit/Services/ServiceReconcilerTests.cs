@@ -155,7 +155,7 @@ public sealed class ServiceReconcilerTests
     [Test]
     public void A_new_template_replaces_one_task_at_a_time_stop_first()
     {
-        var id = Converged("web", 3);
+        var id = Converged("web", 3, spec => spec with { Update = new UpdatePolicy { Monitor = TimeSpan.Zero } });
         plane.UpdateService(id, spec => WithImage(spec, "app:2"), template: true);
         var fewest = 3;
         for (var step = 0; step < 50 && plane.Running(id).Any(task => task.Revision == 1); step++)

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Services;
@@ -20,7 +19,7 @@ public sealed class StartPeriodTests
     [SetUp]
     public async Task StartAsync()
     {
-        _shop = await CommandCluster.StartAsync(Formats.Version05);
+        _shop = await CommandCluster.StartAsync();
         _shop.RunsTasks = false;
     }
 
@@ -29,9 +28,9 @@ public sealed class StartPeriodTests
 
     [TestCase("redis:8", 30)]
     [TestCase("redis:8 --appendonly yes", 30)]
-    [TestCase("redis:8 redis-server --appendonly yes", 0)]
-    [TestCase("valkey/valkey /usr/local/bin/valkey-server /etc/valkey.conf", 0)]
-    public async Task Redis_with_an_explicit_command_gets_no_default(string command, int minutes)
+    [TestCase("redis:8 redis-server --appendonly yes", 30)]
+    [TestCase("valkey/valkey /usr/local/bin/valkey-server /etc/valkey.conf", 30)]
+    public async Task Redis_gets_the_default_with_any_command(string command, int minutes)
     {
         await CreateAsync($"--health-cmd ok --mount src=data,dst=/data {command}");
         Assert.That(Minutes(), Is.EqualTo(minutes));

@@ -32,13 +32,11 @@ internal sealed class StatefulSetTests
         Assert.That(ExclusiveServices.IsRequested(spec), Is.EqualTo(isExclusive));
     }
 
-    [TestCase(Formats.DataSafety, false, Released)]
-    [TestCase(Formats.DataSafety - 1, true, Released)]
-    [TestCase(Formats.DataSafety, true, Released, "reschedule=0s")]
-    public void A_node_fences_a_pod_only_on_request_or_beside_an_older_manager(
-        int level, bool isFenced, params string[] options)
+    [TestCase(false, Released)]
+    [TestCase(true, Released, "reschedule=0s")]
+    public void A_node_fences_a_pod_only_on_request(bool isFenced, params string[] options)
     {
-        var (cluster, task) = Deploy(level, options);
+        var (cluster, task) = Deploy(options);
         Assert.That(ServiceOptions.Exclusive.Read(cluster.AssignmentOf(task).ServiceLabels), Is.EqualTo(isFenced));
     }
 
@@ -46,7 +44,7 @@ internal sealed class StatefulSetTests
     public void A_pod_on_an_unreachable_node_is_replaced_only_when_the_node_is_removed(
         [Values(Released, Current)] string option, [Values("wait", "update", "drain", "scale")] string operation)
     {
-        var (cluster, task) = Deploy(Formats.DataSafety, option);
+        var (cluster, task) = Deploy(option);
         var (service, node) = (task.ServiceId, task.NodeId!.Value);
         cluster.Set(NodeState.Down, node.Value);
         cluster.Plane.ChangeNode(node.Value, down => down with { Status = down.Status.AsFenced() });
@@ -69,19 +67,9 @@ internal sealed class StatefulSetTests
     [Test]
     public void Deploying_a_released_set_again_replaces_no_pod()
     {
-        var (cluster, task) = Deploy(Formats.DataSafety, Released);
+        var (cluster, task) = Deploy(Released);
         var stored = cluster.State.SpecOf(task);
         Assert.That(TemplateIdentity.AreEquivalent(stored, Labelled(stored, [Current])), Is.True);
-    }
-
-    [Test]
-    public void A_running_pod_loses_its_fence_when_the_last_manager_is_upgraded()
-    {
-        var (cluster, task) = Deploy(Formats.DataSafety - 1, Released);
-        var view = AssignmentDiff.Between(AssignmentView.Empty, cluster.State, task.NodeId!.Value, _ => false).Next;
-        cluster.Plane.Propose(new Transaction { Format = Formats.DataSafety });
-        var sent = AssignmentDiff.Between(view, cluster.State, task.NodeId.Value, _ => false).Put;
-        Assert.That(sent.Select(one => ServiceOptions.Exclusive.Read(one.ServiceLabels)), Is.EqualTo([false]));
     }
 
     [TestCase(true, true, true)]
@@ -89,7 +77,7 @@ internal sealed class StatefulSetTests
     [TestCase(false, true, false)]
     public void Only_a_pod_with_an_emptyDir_restarts_in_place(bool isPod, bool hasScratch, bool restarts)
     {
-        var cluster = new VolumeCluster(Formats.DataSafety);
+        var cluster = new VolumeCluster();
         var service = cluster.Plane.AddService("app", 1, spec => VolumeCluster.Mounting(
             isPod ? Labelled(spec, []) : spec, hasScratch ? [PodScript.Scratch("d", "/d")] : []));
         cluster.Plane.Settle();
@@ -100,9 +88,9 @@ internal sealed class StatefulSetTests
     private static ServiceSpec Labelled(ServiceSpec spec, string[] options) =>
         spec with { Labels = PodScript.Options(options).Add(WorkloadLabels.Origin, "StatefulSet/app") };
 
-    private static (VolumeCluster Cluster, ServiceTask Task) Deploy(int level, params string[] options)
+    private static (VolumeCluster Cluster, ServiceTask Task) Deploy(params string[] options)
     {
-        var cluster = new VolumeCluster(level);
+        var cluster = new VolumeCluster();
         foreach (var name in cluster.State.Nodes.Keys)
             cluster.Plane.ChangeNode(name, node => node with
             {

@@ -23,7 +23,7 @@ public sealed class OneOffTests
     private ManagerContext Context => _shop.Host.Context.Manager!;
 
     [SetUp]
-    public async Task StartAsync() => _shop = await CommandCluster.StartAsync(Formats.Version05);
+    public async Task StartAsync() => _shop = await CommandCluster.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();

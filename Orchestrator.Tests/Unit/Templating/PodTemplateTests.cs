@@ -17,19 +17,6 @@ internal sealed class PodTemplateTests
             TemplateExpander.Expand(All, TemplateContext.Of(task, new NodeDescription()) with { NodeAddress = "192.0.2.1" });
     }
 
-    [TestCase("{{.Task.Ordinal}}", true)]
-    [TestCase("{{if .Task.Slot}}{{join \"-\" .Node.IP}}{{end}}", true)]
-    [TestCase("{{.Task.Slot}} .Task.IP {{\".Node.IP\"}}", false)]
-    public void The_fields_need_newer_nodes(string text, bool isNew)
-    {
-        var container = new ContainerSpec { Image = "a" };
-        ContainerSpec[] places =
-        [
-            container with { Env = [$"A={text}"] }, container with { Hostname = text }, container with { Mounts = [Volume(text)] },
-        ];
-        Assert.That(places.Select(one => PodFeatures.FirstUsedBy(new TaskTemplate { Container = one }) is not null), Is.All.EqualTo(isNew));
-    }
-
     [Test]
     public void An_ordinal_gives_a_volume_per_slot_and_an_address_gives_no_lasting_name()
     {

@@ -99,13 +99,6 @@ internal sealed class TemplateExpanderTests
             Throws.TypeOf<TemplateException>().With.Message.Contains("no label \"absent\""));
     }
 
-    [TestCase("{{.Task.Slot}} if {{join \"-\" .Task.Slot}}", false)]
-    [TestCase("{{if .Task.Slot}}x{{end}}", true)]
-    [TestCase("{{not .Task.Slot}}", true)]
-    [TestCase("{{if .Task.Slot", false)]
-    public void Conditions_are_known_before_a_node_is_chosen(string text, bool expected) => Assert.That(
-        TemplateExpander.HasConditions(new ContainerSpec { Image = "a", Env = [$"A={text}"] }), Is.EqualTo(expected));
-
     [Test]
     public void A_deep_template_is_refused_and_does_not_end_the_process() => Assert.That(
         TemplateExpander.Validate("{{" + new string('(', 100_000) + "}}"), Does.Contain("more than 16 nested parentheses"));

@@ -24,7 +24,6 @@ public sealed class CanaryLoopTests
 
     public CanaryLoopTests()
     {
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddNode("a", ScriptedNodes.WithProxy);
         _nodes = new ScriptedNodes((_, _, stream) => _isNodeLost
             ? throw new NodeStreamException(DialBackOutcome.Sent)

@@ -19,7 +19,7 @@ internal sealed class UsageAggregatorTests
     {
         (_plane, _elapsed) = (new ControlPlane(), TimeSpan.Zero);
         foreach (var name in new[] { A.Value, B.Value })
-            _plane.AddNode(name, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.Gateway } });
+            _plane.AddNode(name);
         _web = _plane.AddService("web", 2);
         _plane.Converge();
         _aggregator = new UsageAggregator(_plane.State);

@@ -325,7 +325,7 @@ public sealed class WebUiServerTests
         await socket.SendAsync("""{"Cmd":["sh"]}"""u8.ToArray(), WebSocketMessageType.Text, endOfMessage: true, limit.Token);
         var frame = new byte[1024];
         var count = (await socket.ReceiveAsync(frame, limit.Token)).Count;
-        Assert.That(Encoding.UTF8.GetString(frame, 0, count), Does.EndWith("runs an older version of swarmnet"));
+        Assert.That(Encoding.UTF8.GetString(frame, 0, count), Does.EndWith("runs an outdated version of swarmnet: upgrade the node"));
     }
 
     private async Task StartAsync(DaemonOptions options)

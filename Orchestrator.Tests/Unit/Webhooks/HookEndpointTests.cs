@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Webhooks;
 
@@ -91,33 +89,19 @@ public sealed class HookEndpointTests
         Assert.That((answer.Status, answer.Message[..why.Length]), Is.EqualTo((status, why)));
     }
 
-    [Test]
-    public async Task Webhooks_are_unavailable_while_a_manager_is_older()
-    {
-        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        var answer = await older.PostAsync("/hooks/create", """{"Name":"a","Url":"https://receiver.invalid","Events":["*"]}""");
-        Assert.That(answer.Status, Is.EqualTo(503));
-        Assert.That(answer.Message, Does.StartWith("webhooks are not available yet"));
-    }
-
     [TestCase(""" "Url":"nats://a.test,nats://b.test:4223","Nats":{"User":"ann","Password":"hidden"} """,
         """{"Name":"a","Url":"nats://a.test,nats://b.test:4223","Events":["*"],"Nats":{"Subject":"swarmnet","User":"ann","Authentication":"password"}}""")]
     [TestCase(""" "Url":"tls://a.test","Nats":{"Subject":"prod.swarm","Token":"hidden"} """,
         """{"Name":"a","Url":"tls://a.test","Events":["*"],"Nats":{"Subject":"prod.swarm","Authentication":"token"}}""")]
     [TestCase(""" "Url":"https://chat.test/services/hidden","Payload":"slack" """,
         """{"Name":"a","Url":"https://chat.test/…","Events":["*"],"Payload":"slack"}""")]
-    public async Task Credentials_are_not_shown_and_older_managers_cannot_store_the_webhook(string members, string shown)
+    public async Task Credentials_are_not_shown(string members, string shown)
     {
         var made = await CreateAsync($""" "Name":"a","Events":["*"],{members} """);
         Assert.That(made.Status, Is.EqualTo(201), made.Body);
         Assert.That(made.Body, Does.Not.Contain("ecret"));
         Assert.That((await host.GetAsync("/hooks/a")).Json["Spec"]!.ToJsonString(), Is.EqualTo(JsonNode.Parse(shown)!.ToJsonString()));
         Assert.That((await host.GetAsync("/hooks")).Body, Does.Not.Contain("hidden"));
-        Assert.That(StoredKinds.EventWebhooks.RequiredFormat(host.State.EventWebhooks.Values.Single()), Is.EqualTo(Formats.Plugins));
-
-        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        var refused = await older.PostAsync("/hooks/create", $$"""{"Name":"a","Events":["*"],{{members}}}""");
-        Assert.That(refused.Message, Does.StartWith("webhooks for NATS, Slack and plugins are not available yet"));
     }
 
     private Task<Answer> CreateAsync(string members) => host.PostAsync("/hooks/create", $"{{{members}}}");

@@ -42,7 +42,7 @@ public sealed class AutoscaleController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
-        var changed = change.Keys is { } keys && state.Format == before.Format
+        var changed = change.Keys is { } keys
             ? keys.Select(key => key.Key)
             : state.Services.Keys.Concat(state.All(StoredKinds.Autoscalers).Keys);
         return changed.Where(key => _tracked.ContainsKey(key) || state.AutoscalerOf(new(key)) is not null

@@ -16,8 +16,8 @@ public sealed class IdleTimer
     /// <summary>An activation request expires unless it is repeated, for example if a quota prevents a task.</summary>
     public static readonly TimeSpan RequestTtl = TimeSpan.FromSeconds(3);
 
-    /// <summary>Caches <see cref="HasProxyWithoutQueueing"/> per node map, so that services share one scan.</summary>
-    private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> ProxyCheckCache = [];
+    /// <summary>Caches <see cref="HasOutdatedNode"/> per node map, so that services share one scan.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> OutdatedNodeCache = [];
 
     private bool _hasNewActivation;
     private DateTimeOffset? _activatedAt;
@@ -49,16 +49,16 @@ public sealed class IdleTimer
             _idleSince = now;
         if (!IsIdleLongEnough(service, usage, now) && state.ReplicasOf(service) > 0)
             return TrafficDemand.None;
-        // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
-        return HasProxyWithoutQueueing(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
+        // An outdated node might not queue the requests for a service without tasks, and would not start one again.
+        return HasOutdatedNode(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
     }
 
     /// <summary>Also waits for two report periods: in a large cluster, a period may exceed the idle timeout.</summary>
     private bool IsIdleLongEnough(Service service, UsageSnapshot usage, DateTimeOffset now) =>
         now - _idleSince is { } idle && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
 
-    private static bool HasProxyWithoutQueueing(StateSnapshot state) => ProxyCheckCache.GetValue(
-        state.Nodes, static nodes => new(nodes.Values.Any(ActivationOptions.CannotHold))).Value;
+    private static bool HasOutdatedNode(StateSnapshot state) => OutdatedNodeCache.GetValue(
+        state.Nodes, static nodes => new(nodes.Values.Any(node => node is { IsDown: false, IsOutdated: true }))).Value;
 
     /// <summary>A service that fails to start is not idle: scaling it to zero would hide the failure.</summary>
     private static bool IsIdleNow(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>

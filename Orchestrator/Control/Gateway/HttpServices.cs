@@ -14,7 +14,7 @@ public static class HttpServices
         var isAuthServer = AuthServers.IsServer(state, service.Id);
         if (!GatewayRules.UsesProxy(spec) && !isAuthServer)
             return null;
-        var (rate, needsScopes) = (HttpOptions.RateLimit.Of(spec), RouteOptions.ExcludesOlderNodes(spec));
+        var (rate, needsScopes) = (HttpOptions.RateLimit.Of(spec), RouteOptions.NeedsScopes(spec));
         return new HttpService
         {
             Routes = RoutesOf(state, service),
@@ -29,7 +29,7 @@ public static class HttpServices
                 EjectAfter = HttpOptions.EjectAfter.Of(spec),
                 EjectFor = HttpOptions.EjectFor.Of(spec),
             },
-            // A proxy of version 0.3 reads only this policy and not the scopes, so it must deny all requests.
+            // This policy applies where no scope does, as with an invalid label. It must then deny all requests.
             Gateway = needsScopes ? GatewayPolicy.Closed : PolicyOf(state, service, spec),
             Scopes = needsScopes ? ScopesOf(state, service) : [],
             Pages =
@@ -60,7 +60,7 @@ public static class HttpServices
         }
     }
 
-    /// <returns>empty if a label is invalid, which version 0.3 or earlier may have stored without validation</returns>
+    /// <returns>empty if a label is invalid, which is possible in older records</returns>
     private static ImmutableArray<RouteScope> ScopesOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
@@ -82,7 +82,7 @@ public static class HttpServices
         RedirectsToHttps = GatewayOptions.HttpsRedirect.Of(spec),
         StripsPrefix = GatewayOptions.StripPrefix.Of(spec),
         ResponseHeaders = GatewayOptions.Headers.Of(spec),
-        // An invalid restriction, which version 0.2 or earlier stored without validation, denies all requests.
+        // An invalid restriction, which is possible in older records, denies all requests.
         BasicAuth = GatewayOptions.BasicAuth.IsSet(spec)
             ? SecretText(state, service.Namespace, GatewayOptions.BasicAuth.Of(spec)) ?? ""
             : null,

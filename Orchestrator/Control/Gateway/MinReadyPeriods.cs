@@ -31,10 +31,9 @@ public static class MinReadyPeriods
         return prolongsOutage || serving.Contains(task.Revision) ? TimeSpan.Zero : LengthOf(service);
     }
 
-    /// <summary>Whether old tasks keep running as fallbacks during the period. A leader before version 0.5 would stop
-    /// them as soon as the new ones run.</summary>
-    public static bool UsesFallbacks(StateSnapshot state, Service service) =>
-        AppliesTo(service, service.TemplateRevision) && state.Format >= Formats.Version05
+    /// <summary>Whether old tasks keep running as fallbacks during the period.</summary>
+    public static bool UsesFallbacks(Service service) =>
+        AppliesTo(service, service.TemplateRevision)
         && service.UpdateStatus!.Canary == 0 && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
 
     private static bool ServesTraffic(ServiceTask task) =>

@@ -21,7 +21,7 @@ public static class PlannedOutages
     /// <summary>Whether new TCP connections are queued, like HTTP requests. Only cause 3 applies to them.</summary>
     public static bool QueuesConnections(StateSnapshot state, Service service)
     {
-        // The clients of a service from before version 0.4, which lacks this setting, may rely on a refused connection.
+        // The clients of an older service, which lacks this setting, may rely on a refused connection.
         if (!service.Spec.HasAutomaticOrder)
             return false;
         // A queued connection waits until its client times out. So an unschedulable replacement counts only during an

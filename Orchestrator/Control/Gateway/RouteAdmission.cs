@@ -27,7 +27,7 @@ public static class RouteAdmission
         return RouteIndex.NeedsConflictCheck(old, service, gateway) ? CheckRoutes(state, service) : null;
     }
 
-    /// <summary>Checks a stored service: version 0.2 and earlier stored these labels without validation.</summary>
+    /// <summary>Checks a stored service: in older records, these labels were not validated.</summary>
     /// <returns>why the service would be rejected today, or null</returns>
     public static string? StoredProblem(StateSnapshot state, Service service) =>
         GatewayRules.InvalidLabels(service.Spec.Labels).FirstOrDefault() ?? GatewayRules.Problem(service.Spec)

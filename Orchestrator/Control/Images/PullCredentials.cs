@@ -38,8 +38,6 @@ public static class PullCredentials
         orderby service.Meta.Version descending
         select RegistryCredentials.Read(header)).FirstOrDefault();
 
-    public static Service WithLegacyAuthCopy(StateSnapshot state, Service service) => CopiedLogins.RemoveFrom(service);
-
     /// <summary>A client without credentials sends no header, or one with an empty JSON object.</summary>
     private static bool HasLogin(string header) => header is not ("" or RegistryCredentials.None);
 

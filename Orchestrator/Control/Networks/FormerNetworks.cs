@@ -13,10 +13,9 @@ public static class FormerNetworks
             .Select(network => state.Network(network)!).OrderBy(network => network.Key, StringComparer.Ordinal);
 
     /// <summary>Those of the stored addresses that the service keeps.</summary>
-    /// <remarks>None while a manager is older than version 0.6, which would never release them.</remarks>
     internal static ImmutableArray<NetworkAddress> KeptAddresses(
         StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> stored) =>
-        state.Format < Formats.Version06 ? [] : stored.RemoveAll(address =>
+        stored.RemoveAll(address =>
             !IsRemoved(state, desired.Spec, address.Network) || !IsNeeded(state, desired, address.Network));
 
     /// <summary>Releases the virtual IPs on the networks that no old task needs any more.</summary>

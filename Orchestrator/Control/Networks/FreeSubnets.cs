@@ -14,7 +14,7 @@ public sealed class FreeSubnets(StateSnapshot state, ClusterSpec spec, IEnumerab
     public static ImmutableArray<string> PoolsOf(ClusterSpec spec) =>
         spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools;
 
-    /// <summary>The node's IPv4 routes and addresses. Version 0.2 and earlier report no routes.</summary>
+    /// <summary>The node's IPv4 routes and addresses.</summary>
     public static IEnumerable<AddressBlock> RoutesOf(Node node)
     {
         var networking = node.Description.Networking;

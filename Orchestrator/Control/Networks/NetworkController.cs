@@ -25,7 +25,8 @@ public sealed class NetworkController : IController
         var after = change.Snapshot;
         return ReferenceEquals(after.IndexEntries, before.IndexEntries)
             && ReferenceEquals(after.Networks, before.Networks) && ReferenceEquals(after.Nodes, before.Nodes)
-            && after.Format == before.Format ? [] : [Name];
+            ? []
+            : [Name];
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)

@@ -13,7 +13,7 @@ public static class NetworkGrowth
     /// <param name="nearlyFull">see <see cref="IsDue"/></param>
     public static ImmutableArray<Change> Of(StateSnapshot state, ImmutableArray<SwarmNetwork> nearlyFull)
     {
-        if (nearlyFull.Length == 0 || !IsSupported(state) || state.Cluster is not { } cluster)
+        if (nearlyFull.Length == 0 || OutdatedNodeOf(state) is not null || state.Cluster is not { } cluster)
             return [];
         var free = new FreeSubnets(state, cluster.Spec, state.Nodes.Values);
         ImmutableArray<Change> changes =
@@ -33,9 +33,9 @@ public static class NetworkGrowth
     {
         if (!IsAutomatic(network))
             return "use a network with a larger --subnet, or one without --subnet, which grows";
-        return IsSupported(state)
-            ? "remove unused networks (swarmnet network prune): the network grows while the address pools have space"
-            : "upgrade swarmnet on every node, so that the network can grow";
+        return OutdatedNodeOf(state) is { } outdated
+            ? $"upgrade swarmnet on node {outdated.Description.Hostname}, so that the network can grow"
+            : "remove unused networks (swarmnet network prune): the network grows while the address pools have space";
     }
 
     /// <summary>Counts the IPv4 addresses in use. Each has a key with dots in the store's unique index.</summary>
@@ -45,15 +45,13 @@ public static class NetworkGrowth
         return state.IndexEntries.StartingWith(prefix).Count(entry => entry.Key.AsSpan(prefix.Length).Contains('.'));
     }
 
-    /// <summary>Version 0.2 would send the traffic for an extra subnet out of the cluster.</summary>
-    public static bool IsTooOld(Node node) => node.Description is { Networking.SupportsExtraSubnets: false };
-
     /// <summary>The subnet was allocated from the cluster's address pools, not given with <c>--subnet</c>.</summary>
     private static bool IsAutomatic(SwarmNetwork network) =>
         network.Subnet.Length > 0 && network.Spec.Pools.All(pool => pool.Subnet != network.Subnet);
 
-    private static bool IsSupported(StateSnapshot state) =>
-        state.Format >= Formats.Volumes && !state.Nodes.Values.Any(node => !node.IsDown && IsTooOld(node));
+    /// <summary>Such a node might send the traffic for an extra subnet out of the cluster.</summary>
+    private static Node? OutdatedNodeOf(StateSnapshot state) =>
+        state.Nodes.Values.FirstOrDefault(node => node is { IsDown: false, IsOutdated: true });
 
     private static bool IsNearlyFull(StateSnapshot state, SwarmNetwork network) =>
         UsedOn(state, network) * 100L >= (long)AddressSpace.Of(network).Count * ThresholdPercent;

@@ -112,7 +112,7 @@ public static class ServiceAllocator
         out ImmutableArray<NetworkAddress> addresses)
     {
         addresses = [];
-        if (state.Format < Formats.DataSafety || ServiceOptions.Primary.Read(desired.Spec.Labels) is null)
+        if (ServiceOptions.Primary.Read(desired.Spec.Labels) is null)
             return null;
         var kept = state.Service(desired.Id)?.PrimaryAddresses ?? [];
         foreach (var network in state.NetworksOf(desired.Spec).Where(network => !network.Spec.Ingress))

@@ -32,6 +32,5 @@ public sealed class MemoryEvictionController : IController
         return new(eviction is null ? [] : [eviction], requeueAt);
     }
 
-    private static bool IsEnabled(StateSnapshot state) =>
-        state.Format >= Formats.Usage && MemoryPressure.EvictsTasks(state.Cluster?.Spec);
+    private static bool IsEnabled(StateSnapshot state) => MemoryPressure.EvictsTasks(state.Cluster?.Spec);
 }

@@ -64,8 +64,6 @@ public sealed class NodeController : IController
     /// <summary>Marks the tasks that a drain applies to for a graceful move, and unmarks the others.</summary>
     private static IEnumerable<Change> DrainChanges(ReconcileContext context, Node node)
     {
-        if (context.State.Format < Formats.Lifecycle)
-            return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.IsDesiredToRun());
         var cancelledMoves = tasks
             .Where(task => task.Eviction is { IsDrain: true } && !NodeEviction.IsBeingDrained(context.State, task))

@@ -66,11 +66,10 @@ public static class NodeEviction
             .Any(other => !IsOfGlobalService(other) && other.Status.State.HoldsResources());
 
     /// <summary>Rule 2: a running task that can move may stay until the drain deadline, which counts from its eviction.
-    /// Clusters whose state format is older than <see cref="Formats.Lifecycle"/> have no such grace period.</summary>
+    /// </summary>
     private static bool IsInGracePeriod(TaskPlan plan, ServiceTask task)
     {
-        if (plan.State.Format < Formats.Lifecycle || task.PinnedNode is not null
-            || task.Status.State != TaskState.Running)
+        if (task.PinnedNode is not null || task.Status.State != TaskState.Running)
             return false;
         if (DrainEvictionOf(task) is not { } eviction)
             return true; // the node controller has not evicted the task yet
@@ -148,7 +147,7 @@ public static class NodeEviction
 
     private static bool IsOfGlobalService(ServiceTask task) => task.PinnedNode is not null && !task.IsOfJob();
 
-    /// <summary>A global task's node accepts no new tasks: it is paused, unreachable or removed.</summary>
+    /// <summary>A global task's node accepts no new tasks: it is paused, outdated, unreachable or removed.</summary>
     public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>
         task.PinnedNode is { } id && state.Node(id) is not { IsAvailable: true };
 }

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Scheduling;
-using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -57,6 +56,9 @@ internal static class NodeFilters
             (group, candidate) => group.Locality.MissingOn(candidate.Node.Id) is null,
             "volume not on", RequeueEvents.Volumes,
             (group, candidate) => group.Locality.MissingOn(candidate.Node.Id)!.Detail),
+        NodeFilter.Of("version", FilterScope.Static,
+            (_, candidate) => candidate.Node is not { IsReady: true, IsOutdated: true }, "swarmnet is outdated on",
+            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.Outdated(candidate)),
         new("ready", FilterScope.Static, (_, candidate) => candidate.Node.IsAvailable,
             (_, n) => $"{Nodes(n)} not available for new tasks",
             RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.NotReady(candidate)),
@@ -78,23 +80,11 @@ internal static class NodeFilters
             RequeueEvents.NodeContent, RejectionDetails.Plugins),
         NodeFilter.Of("networks", FilterScope.Static, SupportsNetworks, "networking unavailable on",
             RequeueEvents.NodeNetworks, (_, candidate) => NetworkRejections.Node(candidate.Node)),
-        NodeFilter.Of("pull policy", FilterScope.Static,
-            (group, candidate) => Supports(AgentCapabilities.PullPolicies, group, candidate),
-            "unsupported pull policy on", RequeueEvents.NodeReady,
-            (_, candidate) => RejectionDetails.PullPolicy(candidate)),
         NodeFilter.Of("pushed image", FilterScope.Static, RunsPushedImages, "pushed images not supported on",
             RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.PushedImages(candidate)),
-        SecurityFilters.AgentVersion,
         SecurityFilters.HostAccess,
-        NodeFilter.Of("secrets and configs", FilterScope.Static,
-            (group, candidate) => Supports(AgentCapabilities.TaskFiles, group, candidate),
-            "secrets and configs not supported on", RequeueEvents.NodeReady,
-            (_, candidate) => RejectionDetails.Files(candidate)),
-        NodeFilter.Of("templates", FilterScope.Static, SupportsTemplates, "unsupported template on",
-            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.Conditions(candidate)),
-        NodeFilter.Of("version", FilterScope.Static, (group, candidate) => MissingFeature(group, candidate) is null,
-            "swarmnet is too old on", RequeueEvents.NodeReady,
-            (group, candidate) => RejectionDetails.Version(candidate.Node, MissingFeature(group, candidate)!)),
+        NodeFilter.Of("secrets and configs", FilterScope.Static, ProvidesFiles,
+            "secrets and configs not supported on", RequeueEvents.NodeReady, (_, _) => RejectionDetails.Files()),
         NodeFilter.Of("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",
             RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, RejectionDetails.Ports),
         NodeFilter.Of("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
@@ -201,60 +191,20 @@ internal static class NodeFilters
         return true;
     }
 
-    /// <summary>Version 0.1 reports no networking, and version 0.2 supports no extra subnets. For an overlay
-    /// network, the node also needs its overlay node number, which is 0 until the leader has assigned it.</summary>
+    /// <summary>For an overlay network, the node also needs its overlay node number, which is 0 until the leader has
+    /// assigned it.</summary>
     private static bool SupportsNetworks(TaskGroupContext group, Candidate candidate)
     {
         if (!group.Request.UsesNetworks)
             return true;
         if (group.Request.Networks.IsEmpty)
             return candidate.Node.Description.Networking is not null;
-        return candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 }
-            && (candidate.Node.Description.Networking.SupportsExtraSubnets
-                || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty));
+        return candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 };
     }
 
-    private static bool SupportsTemplates(TaskGroupContext group, Candidate candidate) =>
-        Supports(AgentCapabilities.Conditions, group, candidate)
-        || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
-
-    /// <returns>the first feature that the tasks need and the node's version lacks; null if there is none</returns>
-    private static string? MissingFeature(TaskGroupContext group, Candidate candidate)
-    {
-        var (request, node) = (group.Request, candidate.Node.Description);
-        if (Lacks(AgentCapabilities.Pods) && request.FirstPodFeature() is { } podFeature)
-            return podFeature;
-        if (node.Runtime == NodeDescription.ProcessRuntime && !node.Capabilities.HasFlag(AgentCapabilities.Volumes)
-            && request.Spec.Template.HasMounts())
-            return "mounts for process tasks";
-        var required = request.RequiredCapabilities;
-        var unsupported = required & ~node.Capabilities & ~AgentCapabilities.PullPolicies; // has its own filter
-        return required switch
-        {
-            _ when Lacks(AgentCapabilities.ProbesAndFencing) => "probes and exclusive tasks",
-            _ when Lacks(AgentCapabilities.NoNewPrivileges) => "no-new-privileges",
-            _ when Lacks(AgentCapabilities.Gateway) => "domains, the mesh and network policies",
-            _ when Lacks(AgentCapabilities.ServiceNames) => "service names",
-            // Version 0.4 added this feature without a capability, and is recognized by the unrelated DataSafety.
-            _ when required.HasFlag(AgentCapabilities.ServiceNames) && Lacks(AgentCapabilities.DataSafety) =>
-                "service names for single replicas",
-            _ when Lacks(AgentCapabilities.SecretDrivers) => "secrets with a driver",
-            _ when Lacks(AgentCapabilities.RoleProbes) => "role probes and primary.SERVICE",
-            _ when Lacks(AgentCapabilities.OneOffs) => OneOffLabels.Feature,
-            _ when Lacks(Uploads.Capability) && request.Spec.Template.HasUploads() => Uploads.Feature,
-            _ when Lacks(AgentCapabilities.TmpfsFlags) && TmpfsFlags.AreUsedBy(request.Spec.Template) =>
-                "tmpfs options",
-            _ when Lacks(AgentCapabilities.ExtendedTemplates) && request.HasExtendedTemplates =>
-                TemplatedFiles.ExtendedFeature,
-            _ => OptionRules.LabelRequiring(unsupported, request.Spec),
-        };
-
-        bool Lacks(AgentCapabilities capability) => !Supports(capability, group, candidate);
-    }
-
-    /// <summary>The node's agent reports this capability, or the tasks do not need it.</summary>
-    public static bool Supports(AgentCapabilities capability, TaskGroupContext group, Candidate candidate) =>
-        (group.Request.RequiredCapabilities & capability & ~candidate.Node.Description.Capabilities) == 0;
+    private static bool ProvidesFiles(TaskGroupContext group, Candidate candidate) =>
+        !group.Request.RequiredCapabilities.HasFlag(AgentCapabilities.TaskFiles)
+        || candidate.Node.Description.Capabilities.HasFlag(AgentCapabilities.TaskFiles);
 
     private static bool HasFreeHostPorts(TaskGroupContext group, Candidate candidate)
     {

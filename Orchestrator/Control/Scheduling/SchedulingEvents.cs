@@ -95,7 +95,9 @@ internal static class SchedulingEvents
             return RequeueEvents.All;
         var (current, previous) = (node.Description, old.Description);
         if (current.Capabilities != previous.Capabilities)
-            return RequeueEvents.All; // the node was upgraded
+            return RequeueEvents.All; // the host allows or provides something else
+        if (node is { IsReady: true, IsOutdated: true } && !old.IsReady)
+            return RequeueEvents.All; // pending tasks get the node's version as their reason
         var events = RequeueEvents.None;
         if (!AreEqual(current.Resources, previous.Resources) || !AreEqual(current.Reserved, previous.Reserved))
             events |= RequeueEvents.Capacity;

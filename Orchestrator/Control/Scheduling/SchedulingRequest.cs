@@ -2,7 +2,6 @@ using System.Text;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Scheduling;
-using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -12,9 +11,6 @@ public sealed class SchedulingRequest
     private static readonly NodeResources NoResources = new();
 
     private readonly NodeResources _reserved;
-
-    /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
-    private readonly bool _hasPodFieldsInFiles;
 
     public SchedulingRequest(ServiceId service, ulong revision, ServiceSpec spec, StateSnapshot state)
     {
@@ -37,10 +33,9 @@ public sealed class SchedulingRequest
         var hasOverlay = !Networks.IsEmpty;
         PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: hasOverlay)];
         Plugins = NeededPlugins.Of(spec.Template);
-        _hasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
-        HasExtendedTemplates = TemplatedFiles.UsesExtended(state, spec.Template);
         Restrictions = spec.Restrictions | current.Restrictions;
-        RequiredCapabilities = CapabilitiesOfSettings(current, state) | CapabilitiesOfTemplate(spec, state);
+        RequiredCapabilities = SecurityFilters.RequiredCapabilities(spec)
+            | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0);
         Dependencies = Core.Model.Dependencies.Of(spec);
         Strategy = StrategyOf(current, state);
         Replicas = (int)Math.Min(int.MaxValue, current.Mode.Concurrency);
@@ -58,9 +53,6 @@ public sealed class SchedulingRequest
     public ulong Revision { get; }
 
     public ServiceSpec Spec { get; }
-
-    /// <summary>A secret or config needs <see cref="AgentCapabilities.ExtendedTemplates"/>.</summary>
-    public bool HasExtendedTemplates { get; }
 
     public SchedulingStrategy Strategy { get; }
 
@@ -106,7 +98,7 @@ public sealed class SchedulingRequest
     /// <summary>The node must support networking, even for node-local networks.</summary>
     public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
-    public AgentCapabilities RequiredCapabilities { get; } // agent features, not Linux capabilities
+    public AgentCapabilities RequiredCapabilities { get; } // of the host, not Linux capabilities
 
     /// <summary>Like a pod security policy: limits on a service whose author lacks host permissions.</summary>
     public HostRestrictions Restrictions { get; }
@@ -128,38 +120,26 @@ public sealed class SchedulingRequest
         return unmet;
     }
 
-    /// <summary>Names a feature of the tasks that needs the capability <c>Pods</c>; null if none does.</summary>
-    public string? FirstPodFeature()
-    {
-        if (PodFeatures.FirstUsedBy(Spec.Template) is { } feature)
-            return feature;
-        if (_hasPodFieldsInFiles)
-            return PodFeatures.TemplateFields;
-        return ContainerUser.HasOnlyGroup(Spec.Template.Container.User) ? "a group without a user" : null;
-    }
-
     /// <summary>Requests with equal keys filter and rank nodes alike, so they share one ranked list of nodes.</summary>
     internal RankingKey RankingKey
     {
         get
         {
             var placement = Spec.Template.Placement;
-            var hasMounts = Spec.Template.HasMounts();
             // A pushed image is stored on the nodes instead of in a registry.
             var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
-            var hasExtraSubnets = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
             var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
             var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0;
-            var isUnconstrained = !hasRules && !needsHostSetup && !needsCapabilities && !hasMounts && !isPushed;
+            var isUnconstrained = !hasRules && !needsHostSetup && !needsCapabilities && !isPushed;
             var otherRequirements = isUnconstrained ? "" : Encode( // most services are spared the encoding
                 Constraints.Select(constraint => constraint?.Text ?? ""),
                 SoftConstraints.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                [$"{UsesNetworks}/{Networks.IsEmpty}/{hasExtraSubnets}"],
-                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{hasMounts}/{isPushed}"]);
+                [$"{UsesNetworks}/{Networks.IsEmpty}"],
+                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{isPushed}"]);
             return new RankingKey(Strategy, NanoCpus, MemoryBytes, Estimate?.SizeKey ?? 0, otherRequirements);
         }
     }
@@ -167,24 +147,6 @@ public sealed class SchedulingRequest
     private static string? FindMissingNetwork(ServiceSpec spec, StateSnapshot state) =>
         spec.Template.Networks.Select(attachment => attachment.Network)
             .FirstOrDefault(id => !NodeNetworks.Has(id) && state.Network(new(id))?.IsVisibleIn(spec.Namespace) != true);
-
-    private AgentCapabilities CapabilitiesOfSettings(ServiceSpec current, StateSnapshot state) =>
-        OptionRules.RequiredCapabilities(Spec, current) | SecurityFilters.RequiredCapabilities(Spec, Restrictions)
-        | GatewayRequirements.Of(state, current, Networks) | ServiceNameRequirements.Of(state, Networks)
-        | PrimaryDnsRequirement.Of(state, Networks);
-
-    private AgentCapabilities CapabilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
-        (spec.Namespace.Length > 0 ? AgentCapabilities.MultiTenancy : 0)
-        | (Networks.Any(static network => !network.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
-        | (FirstPodFeature() is not null ? AgentCapabilities.Pods : 0)
-        | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0)
-        | (HasExtendedTemplates ? AgentCapabilities.ExtendedTemplates : 0)
-        | (TmpfsFlags.AreUsedBy(spec.Template) ? AgentCapabilities.TmpfsFlags : 0)
-        | (spec.Template.HasUploads() ? Uploads.Capability : 0)
-        | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentCapabilities.OneOffs : 0)
-        | (DriverSecrets.Of(state, spec.Template).Any() ? AgentCapabilities.SecretDrivers : 0)
-        | (spec.Template.AnyContainer(static item => item.NoNewPrivileges) ? AgentCapabilities.NoNewPrivileges : 0)
-        | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentCapabilities.Conditions : 0);
 
     /// <summary>Prefixes each item with its length, so that different lists never give the same text.</summary>
     private static string Encode(params ReadOnlySpan<IEnumerable<string>> lists)

@@ -2,8 +2,7 @@ using Orchestrator.Control.Scheduling.Explaining;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Scheduler filters that reject nodes which cannot enforce or do not allow a security context. An agent that
-/// enforces security contexts and namespaces reports the capability <c>MultiTenancy</c>.</summary>
+/// <summary>Scheduler filters that reject nodes which do not allow a security context.</summary>
 public static class SecurityFilters
 {
     internal static NodeFilter ProcessRuntime { get; } = NodeFilter.Of(
@@ -13,14 +12,6 @@ public static class SecurityFilters
         (_, _) => new(
             "the node runs tasks as processes, and the service's author lacks the permission \"use process-runtime\"",
             "use a node with a Docker engine, or create the service again with that permission"));
-
-    internal static NodeFilter AgentVersion { get; } = NodeFilter.Of(
-        "security context", FilterScope.Static,
-        (group, candidate) => NodeFilters.Supports(AgentCapabilities.MultiTenancy, group, candidate),
-        "swarmnet is too old on", RequeueEvents.NodeReady,
-        (group, candidate) => RejectionDetails.Version(
-            candidate.Node, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions)
-                ?? PodFeatures.FirstUsedBy(group.Request.Spec.Template) ?? "namespaces"));
 
     internal static NodeFilter HostAccess { get; } = new(
         "host access", FilterScope.Static,
@@ -35,21 +26,18 @@ public static class SecurityFilters
         restrictions.HasFlag(HostRestrictions.NoProcessRuntime)
         && node.Description.Runtime == NodeDescription.ProcessRuntime;
 
-    public static AgentCapabilities RequiredCapabilities(ServiceSpec spec, HostRestrictions restrictions)
+    public static AgentCapabilities RequiredCapabilities(ServiceSpec spec)
     {
-        var required = OfContainer(spec, restrictions);
+        var required = OfContainer(spec);
         foreach (var container in spec.Template.PodContainers())
-            required |= OfContainer(spec.ViewOf(container), restrictions); // as if it were the main container
+            required |= OfContainer(spec.ViewOf(container)); // as if it were the main container
         return required;
     }
 
-    private static AgentCapabilities OfContainer(ServiceSpec spec, HostRestrictions restrictions)
+    private static AgentCapabilities OfContainer(ServiceSpec spec)
     {
-        if (SecurityFeatures.FirstOf(spec, restrictions) is null) // the spec uses no security setting
-            return AgentCapabilities.None;
         var mountsToken = ServiceOptions.ServiceAccount.Of(spec).Length > 0; // the token is delivered like a secret
-        return AgentCapabilities.MultiTenancy | HostAccessSetting.RequiredBy(spec.Labels)
-            | (mountsToken ? AgentCapabilities.TaskFiles : 0);
+        return HostAccessSetting.RequiredBy(spec.Labels) | (mountsToken ? AgentCapabilities.TaskFiles : 0);
     }
 
     private static AgentCapabilities DeniedHostAccess(TaskGroupContext group, Candidate candidate) =>

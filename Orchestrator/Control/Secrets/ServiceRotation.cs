@@ -18,8 +18,8 @@ internal static class ServiceRotation
         {
             Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
         }, UpdateState.Updating, Revisions.InProgress, now);
-        // The update waits for the migrations that it would interrupt. Managers before version 0.5 cannot store that.
-        if (state.Format < Formats.Version05 || service.Spec.Mode.IsJob)
+        // The update waits for the migrations that it would interrupt.
+        if (service.Spec.Mode.IsJob)
             return changes;
         var awaited = OneShots.MigrationsUsing(state, service).Select(task => task.Id).ToImmutableArray();
         return changes.Select(change => change.Value is Service rotated && !awaited.IsEmpty

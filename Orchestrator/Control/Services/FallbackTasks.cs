@@ -10,7 +10,7 @@ public sealed class FallbackTasks(HashSet<TaskSlot> doneSlots)
     /// <returns>null unless a min-ready period is in progress</returns>
     internal static FallbackTasks? Of(TaskPlan plan, Service service, int parallelism)
     {
-        if (!MinReadyPeriods.UsesFallbacks(plan.State, service))
+        if (!MinReadyPeriods.UsesFallbacks(service))
             return null;
         var (oldTasks, newTasks) = ServingTasks(plan.Active, service);
         if (!IsAwaitingMinReady(oldTasks, newTasks))
@@ -23,7 +23,7 @@ public sealed class FallbackTasks(HashSet<TaskSlot> doneSlots)
     /// <summary>The old tasks whose slot has a serving new task. Proxies use them only as a last resort.</summary>
     public static HashSet<TaskId> Fallbacks(StateSnapshot state, Service service)
     {
-        if (!MinReadyPeriods.UsesFallbacks(state, service))
+        if (!MinReadyPeriods.UsesFallbacks(service))
             return [];
         var (oldTasks, newTasks) = ServingTasks(state.TasksOf(service.Id).Values, service);
         var newSlots = newTasks.Select(task => task.SlotKey).ToHashSet();

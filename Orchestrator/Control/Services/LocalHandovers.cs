@@ -17,10 +17,8 @@ internal sealed class LocalHandovers(TaskPlan plan)
         var state = plan.State;
         if (task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id }) // only jobs have a run number
             return null;
-        // Handovers need version 0.4 on the managers and on the node. DataSafety is that version's feature gate.
-        var isSupported = state.Format >= Formats.DataSafety && state.Node(id) is { IsDown: false } node
-            && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
-        if (!isSupported || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
+        if (state.Node(id) is not { IsDown: false, IsOutdated: false }
+            || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
             return null;
         var others = Unfinished[task.SlotKey].Where(other => other.Id != task.Id).ToArray();
         return others is [{ Desired: > TaskState.Complete } stopping] && stopping.NodeId == id ? stopping : null;

@@ -20,7 +20,7 @@ public static class RemovalOrder
 
     public static ImmutableArray<Change> RemovalChanges(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        if (state.Format < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
+        if (state.Revision(service.Id, service.Revision) is not { } last
             || !Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, now, now)))
             return [Change.Delete(service)];
         var stop = new DeferredStop { RemovedAt = now };

@@ -50,7 +50,7 @@ internal static class RestartGate
         return !NodeEviction.IsNodeLost(state, task) && !isStuck;
     }
 
-    /// <summary>A running task counts even without a start time, which version 0.1 did not store.</summary>
+    /// <summary>A running task counts even without a start time, which older records lack.</summary>
     private static bool HasRun(ServiceTask task) =>
         task.RunningSince is not null || task.Status.State == TaskState.Running;
 

@@ -57,18 +57,13 @@ public static class Revisions
 
     public static UpdateStatus InitialStatus(
         StateSnapshot state, Service service, ulong templateRevision, UpdateState updateState, string message,
-        DateTimeOffset now, UpdateReason reason)
+        DateTimeOffset now, UpdateReason reason) => new UpdateStatus
     {
-        var status = FormatRules.ToStore(
-            new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Format);
-        if (state.Format < Formats.Lifecycle) // older managers cannot store the fields below
-            return status;
-        return status with
-        {
-            From = OriginOf(service, templateRevision, isUpdate: updateState == UpdateState.Updating),
-            Slots = CountOutdatedSlots(state, service, templateRevision),
-        };
-    }
+        State = updateState,
+        StartedAt = now,
+        From = OriginOf(service, templateRevision, isUpdate: updateState == UpdateState.Updating),
+        Slots = CountOutdatedSlots(state, service, templateRevision),
+    }.WithMessage(message, reason);
 
     /// <summary>The revision that a new update or rollback leaves: normally the current template revision. An update
     /// that supersedes an unfinished one inherits its origin, because a failed update is rolled back to it, and the
@@ -213,11 +208,8 @@ public static class Revisions
         return names.Length == 0 ? [] : [new(WorkloadLabels.PullSecrets, names)];
     }
 
-    public static Change SetStatus(StateSnapshot state, Service service, UpdateStatus status, DateTimeOffset now) =>
-        Change.Update(service with
-        {
-            Meta = service.Meta.Touched(now), UpdateStatus = FormatRules.ToStore(status, state.Format),
-        });
+    public static Change SetStatus(Service service, UpdateStatus status, DateTimeOffset now) =>
+        Change.Update(service with { Meta = service.Meta.Touched(now), UpdateStatus = status });
 
     public static Change Promoted(Service service, DateTimeOffset now) =>
         Change.Update(service with

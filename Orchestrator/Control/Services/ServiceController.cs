@@ -20,8 +20,7 @@ public sealed class ServiceController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         _index.Update(change, before);
-        // A new format can store the runs that one-shots have completed before the upgrade.
-        if (change.Keys is not { } keys || before.Format != change.Snapshot.Format)
+        if (change.Keys is not { } keys)
             return change.Snapshot.ServicesWithHistory; // includes removed services that still have tasks to stop
         return keys.SelectMany(key => Affected(key, change.Snapshot, before));
     }

@@ -9,7 +9,6 @@ namespace Orchestrator.Control.Services;
 /// <summary>Decides how a new spec affects a service's rolling update and the target of a manual rollback.
 /// - A change that keeps the task template, such as scaling, joins an unfinished update.
 /// - Otherwise a new update or rollback begins. No update begins for a job, or if no task is outdated.</summary>
-/// <remarks>A test of <c>state.Format</c> leaves a field unset until all managers are new enough to store it.</remarks>
 /// <param name="next">has the new spec, and the revision whose task template the tasks should run</param>
 internal sealed class ServiceTransition(
     StateSnapshot state, Service old, Service next, UpdateState updateState, bool isStackDeploy)
@@ -31,14 +30,12 @@ internal sealed class ServiceTransition(
             Meta = old.Meta.Touched(now),
             Revision = revision,
             PreviousRevision = keepsRollbackTarget ? old.PreviousRevision : old.Revision,
-            PreviousRegistryAuth = state.Format < Formats.Images ? "" : rollbackAuth,
+            PreviousRegistryAuth = rollbackAuth,
             Job = job,
             OneShot = old.OneShot is { } oneShot ? oneShot with { IsHeld = staysHeld } : null,
             AwaitedTasks = ChangesTemplate ? [] : old.AwaitedTasks, // such as a migration that the update waits for
             // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
-            ManualMaintenance = state.Format < Formats.Version05
-                ? []
-                : MaintenancePages.ManualAfter(old, next.Spec, isManual: !IsRollback && !isStackDeploy),
+            ManualMaintenance = MaintenancePages.ManualAfter(old, next.Spec, isManual: !IsRollback && !isStackDeploy),
             UpdateStatus = staysHeld ? null : status,
         };
     }
@@ -57,7 +54,7 @@ internal sealed class ServiceTransition(
     /// paused update, the update stays paused, and the rollback target stays the same.</summary>
     private UpdateStatus? UpdateToJoin()
     {
-        // From is the revision before the update. An update that version 0.1 began lacks it, and cannot be joined.
+        // From is the revision before the update. An older record may lack it, and then cannot be joined.
         if (ChangesTemplate || old.UpdateStatus is not { From: not null } update)
             return null;
         if (!update.IsInProgress && !update.IsPaused)
@@ -87,11 +84,11 @@ internal sealed class ServiceTransition(
     /// <returns>null if neither an update nor a rollback begins</returns>
     private UpdateStatus? NewStatus(string message, DateTimeOffset now)
     {
-        if (old.Spec.Mode.IsJob || (!IsRollback && state.Format < Formats.UpdateProgress))
+        if (old.Spec.Mode.IsJob)
             return null;
         var reason = IsRollback ? UpdateReason.Requested : UpdateReason.None;
         var status = Revisions.InitialStatus(state, old, next.TemplateRevision, updateState, message, now, reason);
-        if (IsRollback || state.Format < Formats.Lifecycle) // older formats have neither Canary nor Slots
+        if (IsRollback)
             return status;
         if (ChangesTemplate)
             return status with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };

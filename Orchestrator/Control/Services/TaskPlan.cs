@@ -27,9 +27,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private DisruptionCheck? _budgets;
 
     private readonly Lazy<string?> _waitReason = new(() =>
-        context.State.Format >= Formats.Lifecycle && context.State.Service(service) is { } owner
-            ? StartGate.ReasonToWait(context.State, owner)
-            : null);
+        context.State.Service(service) is { } owner ? StartGate.ReasonToWait(context.State, owner) : null);
 
     public StateSnapshot State => context.State;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Secrets;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
@@ -23,12 +24,8 @@ public static class TemplateIdentity
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var hasTemplate = Matches(spec);
-        // Version 0.5 reused a revision for a spec that stated its image's default grace period. That must stay so.
-        if (state.Service(service) is { } stored && hasTemplate(stored.Spec)
-            && state.Revision(service, stored.TemplateRevision) is { } current
-            && current.Spec.Template.Container.StopGracePeriod != spec.Template.Container.StopGracePeriod)
-            return current;
-        return CurrentIfOnlyDomainsRemoved(state, service, hasTemplate)
+        return ReusedRevisions.Find(state, service, spec, hasTemplate)
+            ?? CurrentIfOnlyDomainsRemoved(state, service, hasTemplate)
             ?? state.RevisionsOf(service).FirstOrDefault(revision => hasTemplate(revision.Spec));
     }
 
@@ -84,7 +81,7 @@ public static class TemplateIdentity
 
     private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
     {
-        var userLabels = ExclusiveServices.RequestedLabels(spec); // omits a label that clients before 0.4 add
+        var userLabels = ExclusiveServices.RequestedLabels(spec); // omits a label that no user asked for
         var labels = StringMap.Empty.AddRange(userLabels.Where(label => // disabled options count as absent
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
         // The domain label matters only if it is why the tasks are on the ingress network. Its value is ignored.

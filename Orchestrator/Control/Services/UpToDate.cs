@@ -34,15 +34,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         && RunIdentically(state.SpecOf(task), newest.Spec);
 
     private bool RunIdentically(ServiceSpec old, ServiceSpec newest) =>
-        TemplateIdentity.AreEquivalent(old, newest) && Attachments(old).SequenceEqual(Attachments(newest))
-        && (state.Format >= Formats.DataSafety || HaveSameAliasesAndPorts(old, newest));
-
-    /// <summary>Managers before version 0.4 also replace a task whose aliases or ports have changed. If such a task
-    /// were kept, they would consider it outdated, and clients would wait forever for the update.</summary>
-    private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
-        (first.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
-        && first.Template.Networks.Zip(other.Template.Networks)
-            .All(pair => pair.First.Aliases.SequenceEqual(pair.Second.Aliases));
+        TemplateIdentity.AreEquivalent(old, newest) && Attachments(old).SequenceEqual(Attachments(newest));
 
     /// <summary>The network settings that cannot change in an existing container: its overlay networks (publishing a
     /// port can add ingress), and its other networks with their aliases.</summary>

@@ -30,7 +30,7 @@ internal sealed class UpdateContext
 
     public UpdateStatus? Status => _service.UpdateStatus; // Status.From is the revision before the update
 
-    /// <summary>Null if no update is in progress, the template is unchanged, or version 0.1 began the update.</summary>
+    /// <summary>Null if no update is in progress, the template is unchanged, or the status lacks From.</summary>
     public DateTimeOffset? StartedAt { get; }
 
     public bool IsBlocked { get; } // no task is replaced until a job has ended, or until a node is eligible
@@ -77,5 +77,5 @@ internal sealed class UpdateContext
     public List<ServiceTask> UpdatedSlots() =>
         StartedAt is null ? [] : [.. _plan.Active.Where(HasNewRevision).DistinctBy(task => task.SlotKey)];
 
-    public Change SetStatus(UpdateStatus status) => Revisions.SetStatus(_plan.State, _service, status, _plan.Now);
+    public Change SetStatus(UpdateStatus status) => Revisions.SetStatus(_service, status, _plan.Now);
 }

@@ -33,7 +33,6 @@ public static class UpdateGate
         if (new BlockedStops(state).ReasonUpdateIsBlocked(service) is not { } reason)
             return status;
         var wait = $"waits for a task that cannot stop yet: {reason}";
-        // Clients of version 0.4 recognize a blocked update by the words "update waits for".
         return status.State == UpdateState.Updating
             ? status.WithMessage($"update {wait}", UpdateReason.Held)
             : status.WithMessage($"{status.Message}; rollback {wait}");
@@ -44,7 +43,7 @@ public static class UpdateGate
         from service in state.In(job.Namespace).Services.Values
         where service.Id != job.Id && JobDependencies.AwaitedBy(state, service).Any(awaited => awaited.Id == job.Id)
         let paused = Paused(service.UpdateStatus!, $"update paused, because {job.Spec.Name} was removed unfinished")
-        select Revisions.SetStatus(state, service, paused, now);
+        select Revisions.SetStatus(service, paused, now);
 
     private static UpdateStatus Paused(UpdateStatus status, string message) =>
         status.WithMessage(message) with { State = UpdateState.Paused, HasFailed = true, Canary = 0 };

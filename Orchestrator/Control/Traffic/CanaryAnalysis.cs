@@ -58,14 +58,14 @@ public static class CanaryAnalysis
             default:
                 var waiting = status.WithMessage(LegacyMessages.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
                 // A new reason is written at once, and new request counts only after an interval. If the reason is
-                // not stored, as before version 0.5, it is read from the message.
+                // not stored, as in older records, it is read from the message.
                 var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : LegacyMessages.WaitOf(status);
                 var needsWrite = reason != lastWait
                     || (waiting.Message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
                 return needsWrite ? SetStatus(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];
         }
 
-        ImmutableArray<Change> SetStatus(UpdateStatus next) => [Revisions.SetStatus(state, service, next, now)];
+        ImmutableArray<Change> SetStatus(UpdateStatus next) => [Revisions.SetStatus(service, next, now)];
     }
 
     internal static CanaryVerdict Evaluate(

@@ -74,12 +74,10 @@ public sealed class UsageAggregator
         });
     }
 
-    /// <summary>Nodes that are down, or predate 0.3 and so have no proxy, count as having reported. Otherwise they
-    /// would block scaling down.</summary>
+    /// <summary>Nodes that are down count as having reported. Otherwise they would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
-        : node.IsDown
-            || (node.Description.Capabilities & (AgentCapabilities.Gateway | AgentCapabilities.UsageReports)) == 0;
+        : node.IsDown;
 
     /// <param name="Period">the reporting period when the report arrived</param>
     private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -23,7 +22,7 @@ public static class ActivationOptions
 
     public static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
 
-    /// <summary>Version 0.2 stored the label unchecked, so it counts only if the proxy can wake the service.</summary>
+    /// <summary>The label counts only if the proxy can wake the service: older records were not checked.</summary>
     public static bool ScalesToZero(ServiceSpec spec) =>
         AutoscaleOptions.Of(spec) is { Min: 0 } && ConflictOf(spec) is null;
 
@@ -37,9 +36,6 @@ public static class ActivationOptions
         ? new() { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec), IsInterrupted = isInterrupted }
         : null;
 
-    /// <summary>Whether the node's proxy would refuse the requests for a service without tasks.</summary>
-    public static bool CannotHold(Node node) => node.IsOutdatedFor(AgentCapabilities.Activation);
-
     /// <returns>why the spec cannot have a minimum of 0, or null</returns>
     public static string? ConflictOf(ServiceSpec spec)
     {
@@ -51,14 +47,12 @@ public static class ActivationOptions
         return null;
     }
 
-    /// <summary>Declares an option that requires <c>min=0</c>, and proxies that can hold requests.</summary>
+    /// <summary>Declares an option that requires <c>min=0</c>.</summary>
     private static ServiceOption<T> Declare<T>(
         string label, string flag, OptionType<T> type, string defaultText, string help) => new(label, type, defaultText)
     {
         Flag = flag,
         Help = help,
-        RequiredFormat = Formats.Usage,
-        RequiredNetworkCapability = AgentCapabilities.Activation,
         Conflict = spec => AutoscaleOptions.Of(spec) is { Min: 0 }
             ? null
             : $"{flag} (label {label}) requires --autoscale with min=0: set it, or remove the option "

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
@@ -15,7 +14,6 @@ public static class AutoscaleOptions
     {
         Flag = "--autoscale",
         Help = "Scale by usage: min=2,max=20 with targets such as cpu=70%, memory=300M or rps=50; off removes it",
-        RequiredFormat = Formats.Usage,
         Conflict = ConflictOf,
     };
 
@@ -24,14 +22,13 @@ public static class AutoscaleOptions
     {
         Flag = "--autoscale-query",
         Help = "PromQL query for the autoscaling target query=N or query-value=N; an empty value removes it",
-        RequiredFormat = Formats.Usage,
         Conflict = spec => Policy.Of(spec) is { HasQuery: true } ? null
             : $"{Query!.DisplayName} has no effect without a target: add query=N or query-value=N to {Policy.Flag}",
     };
 
     internal static ServiceOption[] All => [Policy, Query];
 
-    /// <summary>Null unless the service is autoscaled. Version 0.2 may have stored the label on any service.</summary>
+    /// <summary>Null unless the service is autoscaled. In older records, any service may have the label.</summary>
     public static AutoscalePolicy? Of(ServiceSpec spec) =>
         spec.Mode.Kind == ModeKind.Replicated ? Policy.Of(spec) : null;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -13,7 +12,6 @@ public static class CanaryOptions
     {
         Flag = "--update-canary-traffic",
         Help = "Percentage of HTTP requests that canary tasks receive; by their number if not set",
-        RequiredFormat = Formats.Gateway,
         Conflict = spec => NeedsCanary(Traffic!, spec),
     };
 
@@ -24,7 +22,6 @@ public static class CanaryOptions
         Flag = "--update-canary-analysis",
         Help = "Time to compare the canary's error rate with the old revision's, before it is promoted automatically; "
             + "a failing canary is rolled back; 0 disables the analysis",
-        RequiredFormat = Formats.Gateway,
         ActiveWhen = duration => duration > TimeSpan.Zero,
         Conflict = spec => NeedsCanary(Analysis!, spec) ?? (Traffic.Of(spec) == 0
             ? $"{Analysis!.Flag} needs requests to the canary tasks: set {Traffic.Flag} to at least 1"
@@ -37,7 +34,6 @@ public static class CanaryOptions
     {
         Flag = "--update-canary-tolerance",
         Help = "Percentage points by which the canary's error rate may exceed the old revision's",
-        RequiredFormat = Formats.Gateway,
         Conflict = spec => NeedsAnalysis(Tolerance!, spec),
     };
 
@@ -45,7 +41,6 @@ public static class CanaryOptions
     {
         Flag = "--update-canary-min-requests",
         Help = "Requests that canary tasks must receive before the analysis promotes them; 0 promotes without traffic",
-        RequiredFormat = Formats.Gateway,
         Conflict = spec => NeedsAnalysis(MinRequests!, spec),
     };
 

@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -31,8 +30,6 @@ public static class GatewayOptions
     {
         Flag = "--domain",
         Help = "Domain to serve over HTTPS on every node: shop.example.com, *.example.com or example.com/api=8080",
-        RequiredFormat = Formats.Gateway,
-        RequiredNetworkCapability = AgentCapabilities.Gateway,
     };
 
     public static readonly ServiceOption<int?> Port = new("swarmnet.domain.port", Optional(Count(1, 65535)))

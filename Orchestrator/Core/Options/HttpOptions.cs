@@ -1,6 +1,4 @@
 using System.Globalization;
-using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -17,8 +15,6 @@ public static class HttpOptions
     {
         Flag = "--http-port",
         Help = "Port that serves HTTP or gRPC; calls to it from other services go through the mesh",
-        RequiredFormat = Formats.Gateway,
-        RequiredNetworkCapability = AgentCapabilities.Gateway,
     };
 
     public static readonly ServiceOption<TimeSpan> Timeout = new(

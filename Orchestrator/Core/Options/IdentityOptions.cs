@@ -12,7 +12,6 @@ public static class IdentityOptions
         Help = "Start each replica after the previous one is ready; update from the highest slot down",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = false,
-        RequiredFormat = Formats.Pods,
         Conflict = spec => spec.Mode.Kind == ModeKind.Replicated
             ? null
             : "label swarmnet.ordered: requires mode replicated",

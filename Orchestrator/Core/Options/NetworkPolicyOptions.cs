@@ -1,5 +1,4 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -68,9 +67,6 @@ public static class NetworkPolicyOptions
     {
         Flag = "--allow-from",
         Help = "Service that may call this one, as [NAMESPACE/]SERVICE[:PORT], *:PORT or none; all others are refused",
-        RequiredFormat = Formats.Gateway,
-        RequiredCapability = AgentCapabilities.Gateway,
-        RequiredNetworkCapability = AgentCapabilities.Gateway,
         Conflict = NoneConflict,
     };
 
@@ -84,7 +80,7 @@ public static class NetworkPolicyOptions
     /// <returns>null if the labels set no policy</returns>
     public static NetworkPolicy? Read(IReadOnlyDictionary<string, string> labels)
     {
-        // An invalid list, which version 0.2 or earlier stored unchecked, denies all callers.
+        // An invalid list, which is possible in older records, denies all callers.
         var restricts = labels.ContainsKey(AllowFrom.Label);
         var (ingress, egress) = (BandwidthIn.Read(labels), BandwidthOut.Read(labels));
         return restricts || ingress > 0 || egress > 0
@@ -107,9 +103,6 @@ public static class NetworkPolicyOptions
         Flag = $"--bandwidth-{direction}",
         Help = $"Rate at which each task may {verb}, from 100kbit to 10gbit; 0 removes the limit",
         ActiveWhen = rate => rate > 0,
-        RequiredFormat = Formats.Gateway,
-        RequiredCapability = AgentCapabilities.Gateway,
-        RequiredNetworkCapability = AgentCapabilities.Gateway,
     };
 
     /// <summary>Only units that end in "bit": <c>20M</c> and <c>20mbps</c> mean bytes to some tools.</summary>

@@ -5,10 +5,6 @@ namespace Orchestrator.Core.Options;
 /// <summary>Applies the declarations in <see cref="ServiceOptions"/> to a whole spec.</summary>
 public static class OptionRules
 {
-    /// <summary>The capabilities that an agent of this version reports because it implements every option.</summary>
-    public static AgentCapabilities SupportedCapabilities => ServiceOptions.All.Aggregate(
-        AgentCapabilities.None, (all, option) => all | option.RequiredCapability | option.RequiredNetworkCapability);
-
     /// <returns>the first error, or null if all options are valid</returns>
     public static string? Validate(ServiceSpec spec)
     {
@@ -38,32 +34,6 @@ public static class OptionRules
                     && !spec.Labels.ContainsKey(label) && option.IsActive(text))
                     active = active.Add(option);
         return active;
-    }
-
-    /// <param name="revision">the task's revision, which supplies the options that replace tasks</param>
-    /// <param name="current">the service's current spec, which supplies all other options</param>
-    public static AgentCapabilities RequiredCapabilities(ServiceSpec revision, ServiceSpec current)
-    {
-        var required = AgentCapabilities.None;
-        foreach (var option in Active(revision))
-            required |= option.ReplacesTasks ? option.RequiredCapability : AgentCapabilities.None;
-        foreach (var option in Active(current))
-            required |= option.ReplacesTasks ? AgentCapabilities.None : option.RequiredCapability;
-        foreach (var container in revision.Template.PodContainers())
-            foreach (var option in Active(revision.ViewOf(container)))
-                required |= container.Options.ContainsKey(option.Label)
-                    ? option.RequiredCapability : AgentCapabilities.None;
-        return required;
-    }
-
-    /// <summary>The label of an option that requires one of these flags, or null. Active ones come first.</summary>
-    public static string? LabelRequiring(AgentCapabilities capabilities, ServiceSpec spec)
-    {
-        if (capabilities != AgentCapabilities.None)
-            foreach (var option in Active(spec).Concat(ServiceOptions.All))
-                if ((option.RequiredCapability & capabilities) != 0)
-                    return option.Label;
-        return null;
     }
 
     private static bool HasOption(ImmutableSortedDictionary<string, string> labels) =>

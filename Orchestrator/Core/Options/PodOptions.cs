@@ -1,5 +1,4 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -13,8 +12,6 @@ public static class PodOptions
         Help = "Name by which logs and exec select the main container",
         ActiveWhen = name => name != "main",
         ReplacesTasks = false,
-        RequiredFormat = Formats.Pods,
-        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static readonly ServiceOption<bool> SharesPid = TemplateOption(
@@ -42,7 +39,7 @@ public static class PodOptions
             var text => IsArray(text) ? ProbeSyntax.ArgumentsOf(text) : ["/bin/sh", "-c", text],
         };
 
-    /// <summary>Declares an option whose change replaces the tasks, and that needs pod support.</summary>
+    /// <summary>Declares an option whose change replaces the tasks.</summary>
     internal static ServiceOption<T> TemplateOption<T>(
         string label, string flag, OptionType<T> type, string help, Func<T, bool> activeWhen,
         string? defaultText = null, Func<ServiceSpec, string?>? conflict = null) => new(label, type, defaultText)
@@ -51,8 +48,6 @@ public static class PodOptions
         Help = help,
         ActiveWhen = activeWhen,
         ReplacesTasks = true,
-        RequiredFormat = Formats.Pods,
-        RequiredCapability = AgentCapabilities.Pods,
         Conflict = conflict,
     };
 

@@ -116,34 +116,14 @@ public sealed class ProbeOptions
         return null;
     }
 
-    private ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, string help)
-    {
-        var (format, capability) = RequirementsOf(setting);
-        return new(Prefix + setting, type, defaultText)
+    private ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, string help) =>
+        new(Prefix + setting, type, defaultText)
         {
             Flag = $"--{_name}-{setting}",
             Help = help,
             ReplacesTasks = true,
-            RequiredFormat = format,
-            RequiredCapability = capability,
-            // Every node must route primary.SERVICE, not only the nodes that run the probe.
-            RequiredNetworkCapability = _purpose == ProbePurpose.Role ? capability : AgentCapabilities.None,
             Conflict = Conflict,
         };
-    }
-
-    /// <summary>What the managers and the task's node must support. The basic settings of readiness and liveness probes
-    /// came first. The other settings and the startup probe came with pods, and the role probe later.</summary>
-    private (int Format, AgentCapabilities Capability) RequirementsOf(string setting)
-    {
-        var isBasic = setting is "cmd" or "http" or "tcp" or "interval" or "timeout" or "start-period" or "retries";
-        return _purpose switch
-        {
-            ProbePurpose.Role => (Formats.DataSafety, AgentCapabilities.RoleProbes),
-            not ProbePurpose.Startup when isBasic => (Formats.Lifecycle, AgentCapabilities.ProbesAndFencing),
-            _ => (Formats.Pods, AgentCapabilities.Pods),
-        };
-    }
 
     private string? Conflict(ServiceSpec spec)
     {

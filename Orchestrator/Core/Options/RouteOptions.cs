@@ -1,15 +1,11 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>HTTP gateway options, like Ingress annotations, that need version 0.4 on managers and nodes.</summary>
+/// <summary>HTTP gateway options, like Ingress annotations.</summary>
 public static class RouteOptions
 {
-    public const int Format = Formats.DataSafety;
-    public const AgentCapabilities Capability = AgentCapabilities.DataSafety;
-
     private const int MaxHeaders = 100;
     private const int MaxPages = 10;
 
@@ -77,8 +73,8 @@ public static class RouteOptions
         GatewayOptions.StickyCookie, GatewayOptions.StripPrefix, .. All.Where(option => option != Overrides),
     ];
 
-    /// <summary>The spec has an option that is unsafe to ignore, so older nodes must refuse its requests.</summary>
-    public static bool ExcludesOlderNodes(ServiceSpec spec) =>
+    /// <summary>The spec has an option that is unsafe to ignore, so only its route scopes may admit requests.</summary>
+    public static bool NeedsScopes(ServiceSpec spec) =>
         All.Where(option => option != Compress && option != ErrorPages)
             .Any(option => spec.Labels.TryGetValue(option.Label, out var text) && option.IsActive(text));
 
@@ -89,15 +85,12 @@ public static class RouteOptions
             or "transfer-encoding" or "upgrade" or "http2-settings" or "expect" or "allow" or "expires"
             or "last-modified");
 
-    /// <summary>Declares an option that requires version 0.4.</summary>
     private static ServiceOption<T> Declare<T>(
         string label, string flag, OptionType<T> type, string help, string? defaultText = null,
         Func<T, bool>? activeWhen = null, Func<ServiceSpec, string?>? conflict = null) => new(label, type, defaultText)
     {
         Flag = flag,
         Help = help,
-        RequiredFormat = Format,
-        RequiredNetworkCapability = Capability,
         ActiveWhen = activeWhen,
         Conflict = conflict,
     };

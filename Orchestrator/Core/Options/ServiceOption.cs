@@ -28,22 +28,13 @@ public abstract class ServiceOption(string label)
     /// <summary>The container label of the same name is read if the service label is absent.</summary>
     public bool AllowedOnContainer { get; init; }
 
-    /// <summary>The option is rejected until all managers support this log format.</summary>
-    public int RequiredFormat { get; init; }
-
-    /// <summary>Tasks are placed only on nodes whose agent version supports this feature.</summary>
-    public AgentCapabilities RequiredCapability { get; init; }
-
-    /// <summary>The option cannot be enabled until all nodes with cluster networking have this capability.</summary>
-    public AgentCapabilities RequiredNetworkCapability { get; init; }
-
     /// <summary>Checks an active option against the rest of the spec. Returns an error message or null.</summary>
     public Func<ServiceSpec, string?>? Conflict { get; init; }
 
     public bool IsSet(ServiceSpec spec) => TextIn(spec) is not null;
 
     /// <summary>Whether the value enables the option. A disabled option is left out of the task template, and its
-    /// requirements and conflicts are not checked.</summary>
+    /// conflicts are not checked.</summary>
     public abstract bool IsActive(string text);
 
     /// <returns>an error message, or null if the label is absent or valid</returns>

@@ -1,14 +1,10 @@
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
 /// <summary>Declares every <c>swarmnet.*</c> option of services and jobs. Validation, warnings, task replacement,
-/// version checks, flags and the table in the manual derive from these declarations.</summary>
-/// <remarks>For rolling upgrades, an option names the state format that all managers must support, and the capability
-/// that a node's agent must have. <see cref="Formats"/> are version numbers, each named after one of the features that
-/// it added. <c>ActiveWhen</c> limits these requirements to the values that turn the option on.</remarks>
+/// flags and the table in the manual derive from these declarations.</summary>
 public static class ServiceOptions
 {
     // Filled by the initializers below, in source order, and never modified afterwards.
@@ -83,7 +79,6 @@ public static class ServiceOptions
     {
         Flag = "--depends-on",
         Help = "Service to wait for before tasks start: db, db:healthy or migrate:completed",
-        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<RunPolicy?> Run = Add<RunPolicy?>(new(
@@ -96,7 +91,6 @@ public static class ServiceOptions
     {
         Flag = "--run",
         Help = "Make the service a one-shot that runs on a change or in every deployment, or rerun it if it has ended",
-        RequiredFormat = Formats.Version06,
         Conflict = RunConflict,
     });
 
@@ -107,7 +101,6 @@ public static class ServiceOptions
     {
         Flag = "--reschedule",
         Help = "Delay before tasks of a down node are replaced; overrides the cluster's --reschedule-after",
-        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<bool> Exclusive = Add<bool>(new(
@@ -117,8 +110,6 @@ public static class ServiceOptions
         Help = "Run at most one task per slot, even during a network partition",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = Formats.Lifecycle,
-        RequiredCapability = AgentCapabilities.ProbesAndFencing,
         Conflict = ExclusiveServices.Conflict,
     });
 
@@ -127,7 +118,6 @@ public static class ServiceOptions
     {
         Flag = "--volume-failover",
         Help = "Start tasks without their local volumes instead of waiting; overrides the cluster's setting",
-        RequiredFormat = Formats.Volumes,
     });
 
     public static readonly ServiceOption<int?> MaxUnavailable = Add<int?>(new(
@@ -135,7 +125,6 @@ public static class ServiceOptions
     {
         Flag = "--max-unavailable",
         Help = "Maximum unavailable replicas during updates, drains, rebalancing, volume moves and backups",
-        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<ImmutableArray<string>> SingleWriter = Add<ImmutableArray<string>>(new(
@@ -143,7 +132,6 @@ public static class ServiceOptions
     {
         Flag = "--single-writer",
         Help = "Target of a mount that only one task may write to at a time; none turns the image's default off",
-        RequiredFormat = Formats.Version06,
         Conflict = Model.SingleWriter.Conflict,
     });
 
@@ -153,7 +141,6 @@ public static class ServiceOptions
     {
         Flag = "--member-of",
         Help = "Group of services that stop one replica at a time and prefer different nodes; none leaves any group",
-        RequiredFormat = Formats.Version06,
         Conflict = spec => spec.Mode.IsJob ? "label swarmnet.group: a job cannot be a member of a group" : null,
     });
 
@@ -164,7 +151,6 @@ public static class ServiceOptions
     {
         Flag = "--update-deadline",
         Help = "Time for an updated task to start running before it counts as failed",
-        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<int> UpdateCanary = Add<int>(new(
@@ -172,7 +158,6 @@ public static class ServiceOptions
     {
         Flag = "--update-canary",
         Help = "Number of canary tasks after which an update waits for service promote; 0 disables canaries",
-        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<PullPolicy> Pull = Add<PullPolicy>(new(
@@ -182,10 +167,7 @@ public static class ServiceOptions
     {
         Flag = "--pull",
         Help = "When nodes pull an image that is not pinned to a digest",
-        // Version 0.1 pulls missing images anyway.
         ActiveWhen = policy => policy != PullPolicy.Missing,
-        RequiredFormat = Formats.Images,
-        RequiredCapability = AgentCapabilities.PullPolicies,
     });
 
     public static readonly ServiceOption<DockerSocketMode> DockerSocket = Add<DockerSocketMode>(new(
@@ -198,12 +180,10 @@ public static class ServiceOptions
         Flag = "--docker-socket",
         Help = "What a mount of /var/run/docker.sock gives the tasks",
         ReplacesTasks = true,
-        RequiredFormat = Formats.Standalones,
-        RequiredCapability = AgentCapabilities.TaskSockets,
         ActiveWhen = mode => mode != DockerSocketMode.Cluster,
     });
 
-    // Security. SecurityFilters checks the node capabilities that these options require.
+    // Security. SecurityFilters checks that a node allows these options.
     public static readonly ServiceOption<bool> Privileged = Add<bool>(new(
         "swarmnet.privileged", Switch, "false")
     {
@@ -211,7 +191,6 @@ public static class ServiceOptions
         Help = "Run privileged containers, on nodes that allow privileged",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = Formats.Teams,
         // Some engines silently ignore the profile.
         Conflict = spec => spec.Template.Container.Profiles?.Seccomp is SeccompMode.Default or SeccompMode.Custom
             ? "label swarmnet.privileged: a privileged container has no seccomp profile: remove one of the two"
@@ -224,7 +203,6 @@ public static class ServiceOptions
             Flag = "--device",
             Help = "Host device, on nodes that allow devices: /dev/fuse or /dev/sdb:/dev/data:r",
             ReplacesTasks = true,
-            RequiredFormat = Formats.Teams,
         });
 
     public static readonly ServiceOption<bool> HostPid = Add<bool>(new(
@@ -234,7 +212,6 @@ public static class ServiceOptions
         Help = "PID namespace of the tasks; host needs nodes that allow host-pid",
         ActiveWhen = isHost => isHost,
         ReplacesTasks = true,
-        RequiredFormat = Formats.Teams,
     });
 
     public static readonly ServiceOption<string> AppArmorProfile = Add<string>(new(
@@ -244,7 +221,6 @@ public static class ServiceOptions
         Flag = "--apparmor-profile",
         Help = "Name of an AppArmor profile that is loaded on the nodes",
         ReplacesTasks = true,
-        RequiredFormat = Formats.Teams,
         Conflict = spec => spec.Template.Container.Profiles?.AppArmor is not null
             ? "label swarmnet.apparmor-profile and ContainerSpec.Privileges.AppArmor are mutually exclusive"
             : null,
@@ -256,7 +232,6 @@ public static class ServiceOptions
         Flag = "--service-account",
         Help = "Service account whose API token each task gets as a file; an empty value removes it",
         ReplacesTasks = true,
-        RequiredFormat = Formats.Teams,
     });
 
     // Networking
@@ -274,8 +249,6 @@ public static class ServiceOptions
         Flag = "--publish-not-ready",
         Help = "List tasks in DNS (tasks.NAME, dnsrr) before they are ready",
         ActiveWhen = isOn => isOn,
-        RequiredFormat = Formats.Volumes,
-        RequiredNetworkCapability = AgentCapabilities.PublishNotReady,
     });
 
     // Jobs
@@ -321,7 +294,6 @@ public static class ServiceOptions
         Help = "Skip scheduled runs; a run that has started continues",
         JobsOnly = true,
         ActiveWhen = isOn => isOn,
-        RequiredFormat = Formats.Pods,
     });
 
     public static readonly ServiceOption<int?> BackoffLimit = Add<int?>(new(
@@ -349,8 +321,6 @@ public static class ServiceOptions
         Help = "Replace a task that fails its health check, or keep it running without traffic",
         ActiveWhen = keeps => keeps,
         ReplacesTasks = true,
-        RequiredFormat = Formats.Version06,
-        RequiredCapability = AgentCapabilities.KeepsUnhealthy,
     });
 
     public static readonly ProbeOptions Readiness =

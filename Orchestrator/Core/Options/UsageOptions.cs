@@ -15,7 +15,7 @@ public static class UsageOptions
 
     private static readonly ResourceWeights Equal = new();
 
-    /// <summary>An invalid label, which version 0.2 or earlier may have stored, counts as absent.</summary>
+    /// <summary>An invalid label, which is possible in older records, counts as absent.</summary>
     public static ResourceWeights WeightsOf(ClusterSpec? cluster) =>
         cluster?.Labels.GetValueOrDefault(LabelNames.UsageWeights) is { } text ? ParseWeights(text).Value : Equal;
 

@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Templating;
 
 /// <summary>
 /// The fields and functions of templates in specs, secrets and configs. A value is a string, a bool, a decimal, the
-/// label map or a <see cref="FieldGroup"/>. An addition needs an <see cref="AgentCapabilities"/> flag.
+/// label map or a <see cref="FieldGroup"/>.
 /// </summary>
 internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<object>
 {

@@ -38,10 +38,6 @@ public static class TemplateExpander
     public static ContainerSpec Expand(ContainerSpec spec, TemplateContext context) =>
         ContainerTemplates.Map(spec, text => Expand(text, context));
 
-    /// <summary>Agents without <see cref="AgentCapabilities.Conditions"/> reject templates with conditions.</summary>
-    public static bool HasConditions(ContainerSpec spec) =>
-        ContainerTemplates.MayHaveAny(spec) && Any(spec, HasConditions);
-
     /// <summary>Whether a template field requires <see cref="AgentCapabilities.Pods"/> and their log format.</summary>
     public static bool HasPodFields(ContainerSpec spec) =>
         ContainerTemplates.MayHaveAny(spec) && Any(spec, HasPodFields);
@@ -90,20 +86,6 @@ public static class TemplateExpander
     public static bool IsExtendedFile(string text) => !IsPortableFile(text) && Validate(text, isFile: true) is null;
 
     private static bool IsPortableFile(string text) => ErrorOf(() => ParsePortable(text, isFile: true)) is null;
-
-    private static bool HasConditions(string text)
-    {
-        try
-        {
-            return TemplateLexer.Split(text, isStrict: true).OfType<TemplateAction>()
-                .SelectMany(action => action.Tokens)
-                .Any(token => token.Kind == TemplateTokenKind.Name && token.Text is not ("index" or "join"));
-        }
-        catch (TemplateException)
-        {
-            return false; // every node reports the error when it runs the task
-        }
-    }
 
     private static ImmutableArray<TemplateNode> Parse(string text, bool isFile = false)
     {

@@ -1,7 +1,7 @@
 namespace Orchestrator.Manager.Leader;
 
 /// <summary>When a <see cref="WatchLoop"/> runs its next step: as soon as one of these conditions holds.</summary>
-/// <param name="OnChange">whether a change needs a step; called between steps. A new log format always does</param>
+/// <param name="OnChange">whether a change needs a step; called between steps</param>
 /// <param name="OnCompletion">tasks whose completion needs a step; the loop does not observe their exceptions</param>
 internal sealed record Requeue(
     TimeSpan? After = null, Func<StateChange, bool>? OnChange = null, IEnumerable<Task>? OnCompletion = null)

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Gateway;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 
@@ -12,7 +11,7 @@ internal sealed class GatewayHealth(StateSnapshot state)
     private readonly Node[] _nodes =
         [.. state.Nodes.Values.Where(node => !node.IsDown).Where(GatewayPorts.PlacementOf(state).Includes)];
 
-    private readonly Dictionary<RouteRequirements, RouteProblem?> _cache = [];
+    private readonly Dictionary<bool, RouteProblem?> _byIsHttps = [];
 
     public GatewayPlacement Placement { get; } = GatewayPorts.PlacementOf(state);
 
@@ -27,24 +26,23 @@ internal sealed class GatewayHealth(StateSnapshot state)
             $"forward /.well-known/acme-challenge/ from port 80 to port {port}, or use DNS-01");
     }
 
-    public RouteProblem? Of(Service service, HttpRoute route) =>
-        Of(new RouteRequirements(route.Tls != CertificateSource.None, RouteOptions.ExcludesOlderNodes(service.Spec)));
+    public RouteProblem? Of(HttpRoute route) => Of(isHttps: route.Tls != CertificateSource.None);
 
-    public RouteProblem? OfAnyRoute() => Of(new RouteRequirements(IsHttps: true));
+    public RouteProblem? OfAnyRoute() => Of(isHttps: true);
 
-    private RouteProblem? Of(RouteRequirements required)
+    private RouteProblem? Of(bool isHttps)
     {
-        if (!_cache.TryGetValue(required, out var problem))
-            _cache[required] = problem = Check(required);
+        if (!_byIsHttps.TryGetValue(isHttps, out var problem))
+            _byIsHttps[isHttps] = problem = Check(isHttps);
         return problem;
     }
 
-    private RouteProblem? Check(RouteRequirements required)
+    private RouteProblem? Check(bool isHttps)
     {
         if (_nodes.Length == 0)
             return new(RouteDto.NotServed, "no running node meets the gateway's constraints",
                 "restore or label a node: see swarmnet gateway inspect");
-        NodeProblem[] problems = [.. _nodes.Select(node => ProblemOf(node, required)).OfType<NodeProblem>()];
+        NodeProblem[] problems = [.. _nodes.Select(node => ProblemOf(node, isHttps)).OfType<NodeProblem>()];
         if (problems.Length == 0)
             return null;
         var isServed = problems.Count(problem => !problem.MayServe) < _nodes.Length;
@@ -54,19 +52,12 @@ internal sealed class GatewayHealth(StateSnapshot state)
             $"the gateway has a problem {RouteProblems.Names([.. causes])}", Remedy, isServed);
     }
 
-    private NodeProblem? ProblemOf(Node node, RouteRequirements required)
+    private NodeProblem? ProblemOf(Node node, bool isHttps)
     {
         if (ClosedPorts.ProblemOf(node) is { } problem)
             return new(node, problem);
-        if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Gateway)) // version 0.2
-            return new(node, "the version of swarmnet there has no gateway");
-        if (!Placement.IsSupportedBy(node))
-            return new(node, "the version of swarmnet there does not support the gateway's ports and constraints");
-        if (required.ExcludesOlderNodes
-            && !node.Description.Capabilities.HasFlag(RouteOptions.Capability)) // version 0.3
-            return new(node, "the version of swarmnet there cannot enforce the route's options, and responds with 403");
-        var serving = PortUserOf(node, Placement.PortOf(required.IsHttps));
-        var redirecting = required.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;
+        var serving = PortUserOf(node, Placement.PortOf(isHttps));
+        var redirecting = isHttps ? PortUserOf(node, Placement.HttpPort) : null;
         string[] conflicts = [.. new[] { redirecting, serving }.OfType<string>()];
         if (conflicts.Length > 0)
             return new(node, $"its ports are taken: {string.Join(", ", conflicts)}", MayServe: serving is null);
@@ -82,8 +73,6 @@ internal sealed class GatewayHealth(StateSnapshot state)
         ? $"tcp/{port} by a task or container"
         : node.Description.Networking!.PortConflicts
             .FirstOrDefault(taken => taken.StartsWith($"tcp/{port} ", StringComparison.Ordinal));
-
-    private readonly record struct RouteRequirements(bool IsHttps, bool ExcludesOlderNodes = false);
 
     private sealed record NodeProblem(Node Node, string Cause, bool MayServe = false);
 }

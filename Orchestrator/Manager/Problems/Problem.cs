@@ -7,6 +7,7 @@ internal enum ProblemKind
     Node,
     Clone,
     Engine,
+    Outdated,
     Disk,
     Memory,
     Network,

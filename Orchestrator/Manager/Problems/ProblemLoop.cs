@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
 
@@ -28,8 +27,6 @@ internal sealed class ProblemLoop(
         if (_lastDuration * PauseFactor > Debounce)
             await Task.Delay(TimeSpans.Min(_lastDuration * PauseFactor, Interval), time, ct);
         var (state, now, start) = (store.Current, time.GetUtcNow(), time.GetTimestamp());
-        if (state.Format < Formats.Version05)
-            return new(Interval);
         // A leader that sees no quorum is about to step down.
         var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(item => item.Kind == ProblemKind.Quorum);
         var (changes, due) = _debouncer.Decide(state, problems, now);

@@ -87,8 +87,8 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
     private RouteProblem OfNoReadyTask(HttpRoute route)
     {
         if (_ready.Length == 0 && HasTasksWithoutNetwork())
-            return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
-                + "the ingress network", $"replace them with swarmnet service update --force {Name}");
+            return new(RouteDto.NoReadyTask, "the tasks were started before the domain took effect, and are not "
+                + "on the ingress network", $"replace them with swarmnet service update --force {Name}");
         // During an update, a task does not become ready until its port is known.
         var listening = route.Port > 0 || !TargetPorts.NeedsDetection(service.Spec) ? [] : ListeningPorts();
         if (listening.Length > 1)
@@ -148,7 +148,7 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
             + (ServiceAdvice.Rollback(state, service, now) is { } rollback ? $"; {rollback}" : ""));
     }
 
-    /// <summary>Version 0.2 stored the domain label without moving the tasks to the ingress network.</summary>
+    /// <summary>An older record may have the domain label, but no tasks on the ingress network.</summary>
     private bool HasTasksWithoutNetwork() => GatewayOptions.JoinsIngressOnlyForDomain(service.Spec)
         && state.TasksOf(service.Id).Values.Any(task => task.Revision == service.TemplateRevision
             && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });

@@ -20,7 +20,7 @@ internal static class RouteProblems
             var health = new RouteHealth(view, service, now);
             foreach (var route in HttpServices.RoutesOf(view, service))
             {
-                var backend = gateway.Value.HasNodes ? health.OfBackend(route) : gateway.Value.Of(service, route);
+                var backend = gateway.Value.HasNodes ? health.OfBackend(route) : gateway.Value.Of(route);
                 if (backend is { Status: not (RouteDto.NoReadyTask or RouteDto.Maintenance) })
                     yield return Problem.Of(
                         ProblemKind.Route, service, OfBackend([GatewayOptions.NameOf(route)], service, backend))

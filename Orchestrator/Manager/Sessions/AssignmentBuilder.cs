@@ -65,7 +65,7 @@ internal static class AssignmentBuilder
                 PeerPorts.AppliesTo(state, task) ? PortDetection.Observed : PortDetectionInputs.ModeOf(state, task),
             PeerPorts = PeerPorts.Of(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
-            HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service), // old tasks stay up
+            HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(service), // old tasks stay up
             Claims = spec.Labels.ContainsKey(OneOffLabels.Source) ? [] : WriterClaims.Of(state, task),
             MustListen = task.IsIsolated, // isolated while a dump is restored, which needs the database to listen
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],

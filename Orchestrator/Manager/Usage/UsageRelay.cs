@@ -18,7 +18,7 @@ internal sealed class UsageRelay(LiveIdentity identity, TimeProvider time, Func<
     private readonly HttpClient _client = ClusterConnector.ForNode(identity, time).CreateClient(CallTimeout, MaxBytes);
     private Task<Fetched>? _fetch;
 
-    /// <returns><see cref="UsageSnapshot.Empty"/> if the leader runs version 0.2 or does not respond in time</returns>
+    /// <returns><see cref="UsageSnapshot.Empty"/> if the leader does not respond in time</returns>
     public async Task<UsageSnapshot> ReadAsync(CancellationToken ct)
     {
         Task<Fetched> fetch;

@@ -15,7 +15,6 @@ internal sealed class LabelledSites
 
     public LabelledSites()
     {
-        Plane.Propose(new Transaction { Format = RouteOptions.Format });
         Plane.Apply(Change.Create(new SwarmNetwork
         {
             Id = new("net-app"), Spec = new() { Name = "app" }, Subnet = "10.0.1.0/24", Gateway = "10.0.1.1",

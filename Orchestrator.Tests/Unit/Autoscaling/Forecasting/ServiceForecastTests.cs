@@ -22,7 +22,6 @@ internal sealed class ServiceForecastTests
     public void CreateCluster()
     {
         _plane = new ControlPlane();
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddNode("a");
         _load = new() { [UsageMetric.Cpu] = (1, 10), [UsageMetric.Memory] = (1 << 20, 7 << 20), [UsageMetric.Requests] = (0, 90) };
         _history = new(_plane.Now.AddDays(-4), metric =>

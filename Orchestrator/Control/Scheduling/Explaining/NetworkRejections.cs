@@ -34,12 +34,10 @@ public static class NetworkRejections
 
     public static RejectionDetail Node(Node node) => node switch
     {
-        { Description.Networking: null } => RejectionDetails.Version(node, "networks"),
+        { Description.Networking: null } => new(
+            "the node has not reported its networking", "run swarmnet doctor on the node"),
         { Description.Networking.Error: { Length: > 0 } error } => new(
             $"networking is unavailable on the node: {error}", "run swarmnet doctor on the node"),
-        { Number: > 0 } => new(
-            "the node's swarmnet version does not support networks with several subnets",
-            "upgrade swarmnet on the node"),
         _ => new("the node has no overlay node number yet",
             $"wait for the node to connect; at most {Defaults.MaxNodeNumber} nodes can have a number"),
     };

@@ -4,8 +4,8 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// encrypted networks from being scheduled.</summary>
 public static class NoEncryption
 {
-    public const string Remedy = "on those nodes, install this version of swarmnet and the wireguard-tools package, "
-        + "load the kernel module (modprobe wireguard) and restart swarmnet; or remove those nodes from the cluster";
+    public const string Remedy = "on those nodes, install the wireguard-tools package, load the kernel module "
+        + "(modprobe wireguard) and restart swarmnet; or remove those nodes from the cluster";
 
     private const int MaxNamed = 3;
 

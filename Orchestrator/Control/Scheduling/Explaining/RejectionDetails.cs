@@ -10,8 +10,8 @@ public readonly record struct RejectionDetail(string Problem, string Remedy)
 }
 
 /// <summary>One method per scheduler filter, called only for nodes that the filter rejects. <c>Files</c> is for secrets
-/// and configs, <c>Conditions</c> for template conditionals, and <c>Slots</c> for the node's task limit. The parameter
-/// <c>group</c> is the scheduling state of the identical pending tasks that are being placed.</summary>
+/// and configs, and <c>Slots</c> for the node's task limit. The parameter <c>group</c> is the scheduling state of the
+/// identical pending tasks that are being placed.</summary>
 public static class RejectionDetails
 {
     private const string NodeLabels = "node.labels.";
@@ -33,12 +33,16 @@ public static class RejectionDetails
             "repair the runtime on the node; see swarmnet doctor");
     }
 
+    internal static RejectionDetail Outdated(Candidate candidate) => new(
+        $"the node runs swarmnet {candidate.Node.Description.DaemonVersion}, which is outdated and gets no new tasks",
+        "install this version of swarmnet on the node, and restart its daemon");
+
     internal static RejectionDetail DiskFull(Candidate candidate) => new(
         $"the node's disk is full: {candidate.Node.Description.EngineLabels[LabelNames.DiskFull]}",
         $"free disk space on the node, for example with swarmnet image prune --node {NameOf(candidate.Node)}");
 
     internal static RejectionDetail PushedImages(Candidate candidate) => candidate.Node.Description.RunsContainers
-        ? Version(candidate.Node, "pushed images")
+        ? new("the node does not accept pushed images", "run swarmnet doctor on the node")
         : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
 
     internal static RejectionDetail Constraints(TaskGroupContext group, Candidate candidate)
@@ -50,26 +54,9 @@ public static class RejectionDetails
         return new($"requires {unmet.Text}, {actual}", RemedyOf(unmet, node));
     }
 
-    internal static RejectionDetail PullPolicy(Candidate candidate) => new(
-        LacksSupport(candidate.Node, $"the label {ServiceOptions.Pull.Label}"),
-        $"upgrade swarmnet on the node, or remove the label: --label-rm {ServiceOptions.Pull.Label}");
-
-    internal static RejectionDetail Files(Candidate candidate) => new(
-        $"the service uses secrets or configs, but swarmnet{VersionOf(candidate.Node)} on the node cannot provide them",
-        "upgrade swarmnet on the node; the host also needs an in-memory file system (tmpfs) at /run or /dev/shm");
-
-    internal static RejectionDetail Conditions(Candidate candidate) => new(
-        LacksSupport(candidate.Node, "conditions in the service's templates"),
-        "upgrade swarmnet on the node, or write the template without {{if}}");
-
-    internal static RejectionDetail Version(Node node, string feature) =>
-        new(LacksSupport(node, feature), "upgrade swarmnet on the node");
-
-    private static string LacksSupport(Node node, string feature) =>
-        $"the node's swarmnet version{VersionOf(node)} does not support {feature}";
-
-    private static string VersionOf(Node node) =>
-        node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
+    internal static RejectionDetail Files() => new(
+        "the service uses secrets or configs, but the node cannot provide them",
+        "give the host an in-memory file system (tmpfs) at /run or /dev/shm");
 
     internal static RejectionDetail Dependencies(TaskGroupContext group, Candidate candidate)
     {

@@ -17,7 +17,7 @@ internal sealed class NewTaskList
 
     public int WarmCount { get; private set; }
 
-    /// <summary>In ticks. Version 0.1 did not record <see cref="ServiceTask.RunningSince"/>.</summary>
+    /// <summary>In ticks. Older records lack <see cref="ServiceTask.RunningSince"/>.</summary>
     public static long StartOf(ServiceTask task) =>
         task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
 

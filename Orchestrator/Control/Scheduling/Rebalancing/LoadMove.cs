@@ -47,10 +47,8 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
             : null;
     }
 
-    /// <summary>A move waits until the node has a usage sample, which may be missing after an election. Agents before
-    /// version 0.3 are exempt, because they never send one.</summary>
-    private static bool HasUsableLoad(Candidate node) => node.Load!.Predictor.Sample is not null
-        || !node.Node.Description.Capabilities.HasFlag(AgentCapabilities.UsageReports);
+    /// <summary>A move waits until the node has a usage sample, which may be missing after an election.</summary>
+    private static bool HasUsableLoad(Candidate node) => node.Load!.Predictor.Sample is not null;
 
     private static long Percent(long score) => (score + (NodeLoad.OnePercent / 2)) / NodeLoad.OnePercent;
 }

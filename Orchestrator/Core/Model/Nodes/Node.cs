@@ -49,10 +49,6 @@ public sealed record Node : StoreObject
 
     /// <summary>Follows the node's name in a message; see <see cref="IsOutdated"/>.</summary>
     public string OutdatedReason => UpgradeGate.DescribeOutdated(Description.DaemonVersion);
-
-    /// <summary>The node is not down and has overlay networking, but its version lacks the capability.</summary>
-    public bool IsOutdatedFor(AgentCapabilities capability) =>
-        !IsDown && Description.Networking is not null && !Description.Capabilities.HasFlag(capability);
 }
 
 public enum NodeRole

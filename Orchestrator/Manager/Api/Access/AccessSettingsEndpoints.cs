@@ -41,7 +41,7 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
         var addresses = Wire.OptionalSet("Addresses", request.Addresses, MaxEntries, Address);
         var registries =
             Wire.OptionalSet("AllowedRegistries", request.AllowedRegistries, MaxEntries, ImagePolicy.Normalize);
-        await AccessSetup.EnsureAsync(manager, "access settings", http.RequestAborted);
+        await AccessSetup.EnsureAsync(manager, http.RequestAborted);
         await manager.CommitAndRespondAsync(http, state => [Change.Update(state.Access! with
         {
             Addresses = addresses ?? state.Access.Addresses,

@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
 
@@ -8,13 +7,9 @@ namespace Orchestrator.Manager.Api.Access;
 internal static class AccessSetup
 {
     /// <summary>Creates the API's CA and signing key, unless the cluster has them.</summary>
-    /// <param name="feature">in the plural, for the error while a manager runs version 0.2 or earlier</param>
-    public static Task EnsureAsync(ManagerContext manager, string feature, CancellationToken ct)
-    {
-        ClusterFormat.Require(manager, Formats.Teams, feature);
-        return manager.CommitAsync(
+    public static Task EnsureAsync(ManagerContext manager, CancellationToken ct) =>
+        manager.CommitAsync(
             state => state.Access is null ? [Change.Create(ApiAuthority.Create(manager.Time.GetUtcNow()))] : [], ct);
-    }
 
     /// <summary>The <c>tcp://</c> addresses for clients. Managers are assumed to use this one's port.</summary>
     public static string[] HostsOf(StateSnapshot state, ApiContext api) =>

@@ -2,8 +2,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>The path prefix <c>/ns/NAME</c> selects a request's namespace. Version 0.2 responds to it with 404, whereas
-/// it would ignore a header and act on the default namespace.</summary>
+/// <summary>The path prefix <c>/ns/NAME</c> selects a request's namespace.</summary>
 internal static class NamespacePrefix
 {
     private const string Prefix = "/ns/";

@@ -75,7 +75,7 @@ internal sealed class UserEndpoints(ApiContext context)
         HttpContext http, ManagerContext manager, CredentialRequestDto request,
         Func<StateSnapshot, List<Change>, User> owner)
     {
-        await AccessSetup.EnsureAsync(manager, "users", http.RequestAborted);
+        await AccessSetup.EnsureAsync(manager, http.RequestAborted);
         var issued = new IssuedCredentialDto();
         await manager.CommitAsync(state =>
         {

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
@@ -61,8 +60,6 @@ internal sealed class CertificateEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, CertificateJson.Wire.AcmeSettingsDto);
-        if (DnsDomainWrites.IsRequested(request))
-            ClusterFormat.Require(manager, Formats.DataSafety, "DNS-01 challenges");
         await manager.CommitAndRespondAsync(
             http, state => AcmeSettingsWrites.Update(state, request, manager.Caller, manager.Time.GetUtcNow()),
             StatusCodes.Status204NoContent);

@@ -1,6 +1,5 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
-using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Nodes;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
@@ -15,17 +14,16 @@ internal static class CaWrites
     public static Cluster Begin(Cluster cluster, CaConfigDto? config, ManagerContext manager)
     {
         var state = manager.Store.Current;
-        ClusterFormat.Require(manager, Formats.Teams, "CA rotations");
         if (cluster.Rotation is not null)
             throw ApiException.Conflict("a CA rotation is already in progress"
                 + (PendingNodes(state) is [_, ..] pending ? $", and is waiting for {Summarize(pending)}" : ""));
-        var unable = Names(state.Nodes.Values.Where(node => !node.Status.HasLeft
-            && (node.Tls is null || !node.Description.Capabilities.HasFlag(AgentCapabilities.CaRotation))));
-        if (unable.Length > 0)
+        Node[] members = [.. state.Nodes.Values.Where(node => !node.Status.HasLeft)];
+        OutdatedNodeGuard.Require(members, "a CA rotation");
+        if (Names(members.Where(node => node.Tls is null)) is [_, ..] unable)
             throw ApiException.Unavailable(
                 $"the CA cannot be rotated yet, because {Summarize(unable)} cannot follow: a node must have "
-                + "connected with a version of swarmnet that supports CA rotation. Upgrade, start or remove "
-                + "each of these nodes", ErrorCodes.UpgradeRequired);
+                + "connected and reported its certificates. Start or remove each of these nodes",
+                ErrorCodes.UpgradeRequired);
         var now = manager.Time.GetUtcNow();
         using var next = IsSupplied(config) ? Import(config!, cluster, now) : CertificateAuthority.Create(now);
         return CaRotations.Begin(cluster, next, manager.Ids);

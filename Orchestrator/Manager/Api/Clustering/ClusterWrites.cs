@@ -1,14 +1,10 @@
 using System.Security.Cryptography.X509Certificates;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Scheduling;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
-/// <summary>Implements <c>docker swarm update</c>. <c>ClusterFormat.Require</c> is a feature gate: it rejects a setting
-/// unless all managers support the given version of the state format.</summary>
+/// <summary>Implements <c>docker swarm update</c>.</summary>
 internal static class ClusterWrites
 {
     /// <returns>whether the unlock key has changed</returns>
@@ -24,13 +20,6 @@ internal static class ClusterWrites
             Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
         };
         TextChecks.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
-        if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
-            ClusterFormat.Require(manager, Formats.Volumes, "volume failover settings");
-        if (MemoryPressure.EvictsTasks(next.Spec))
-            ClusterFormat.Require(manager, Formats.Usage, "evictions under memory pressure");
-        if (next.Spec.PrometheusCredentials.Length > 0)
-            ClusterFormat.Require(manager, Formats.Usage, "credentials for Prometheus");
-        UsagePlacement.RequireFormat(manager, next.Spec, cluster.Spec);
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);
@@ -52,7 +41,6 @@ internal static class ClusterWrites
             return rotate
                 ? throw ApiException.Bad("cannot rotate because autolock is not turned on")
                 : cluster with { UnlockKey = "" };
-        ClusterFormat.Require(manager, Formats.Teams, "locked managers"); // the version that added autolock
         return rotate || cluster.UnlockKey.Length == 0
             ? cluster with { UnlockKey = UnlockKeys.Create(manager.Ids) }
             : cluster;

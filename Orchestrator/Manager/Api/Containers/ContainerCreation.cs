@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Containers;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
@@ -40,7 +39,6 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
 
     private async Task<JsonNode> RunAsync(CancellationToken ct)
     {
-        ClusterFormat.Require(_manager, Formats.Standalones, "standalone containers");
         var before = _manager.Store.Current;
         ImagePolicy.Require(before, request.Image);
         var inventories = await view.CallAllAsync( // each node's containers, volumes, networks and copy of the image

@@ -50,14 +50,13 @@ internal static class ContainerList
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
             (node.Engine, Value: OfUnreachable(state, node.Engine, node.Error, filters, http.Flag("all")))));
-        var withUnqualifiedNames = !IsFromImport(http.Request);
         var containers = new List<JsonNode>();
         foreach (var (engine, listed) in all)
             foreach (var container in listed)
             {
                 var ports = TaskFields.HostPortsOf(state, container.Text("Id"), container.Field("Labels"));
                 TaskFields.AddPortsToListed(container, ports);
-                ContainerNodes.AddToListed(container, engine.Node!, withUnqualifiedNames);
+                ContainerNodes.AddToListed(container, engine.Node!);
                 containers.Add(container);
             }
         return containers.OrderByDescending(container => container.Number("Created"));
@@ -83,11 +82,6 @@ internal static class ContainerList
                 throw ApiException.Bad($"filter {key}={value}: give the node separately, as --filter node={node}"),
             _ => value,
         };
-
-    /// <summary>Detects the import command of version 0.3, which must get only qualified names: it reads the node
-    /// from a container's shortest name. Unlike Docker's clients, that command sends no optional header.</summary>
-    private static bool IsFromImport(HttpRequest request) =>
-        !request.QueryString.HasValue && request.Headers.Keys.All(name => name is "Host" or "Authorization");
 
     private static async Task<JsonNode[]> ReadAsync(HttpContext http, EngineView view, NodeEngine engine, string target)
     {
@@ -119,9 +113,7 @@ internal static class ContainerList
     {
         if (filters.Keys.Except([EngineFilters.Node, ContainerFilter.IsTask, "label", "name", "id"]).Any())
             return []; // only these filters can be evaluated without the engine
-        // An agent from before task sockets is also too old to give the managers access to its engine.
-        var runsOlderVersion = state.Node(node) is { IsReady: true } ready
-            && !ready.Description.Capabilities.HasFlag(AgentCapabilities.TaskSockets);
+        var status = state.Node(node) is { IsReady: true, IsOutdated: true } ? "Unknown (outdated swarmnet)" : HostDown;
         var tasks = state.TasksOn(node).Values
             .Where(task => task.Status.Container is { ContainerId.Length: > 0 })
             .Select(task => OfTask(state, task));
@@ -140,7 +132,7 @@ internal static class ContainerList
                     ["Ports"] = new JsonArray(),
                     ["Labels"] = container.Labels.ToJson(),
                     ["State"] = "unknown",
-                    ["Status"] = runsOlderVersion ? "Unknown (older swarmnet)" : HostDown,
+                    ["Status"] = status,
                     ["HostConfig"] = new JsonObject(),
                     ["NetworkSettings"] = new JsonObject { ["Networks"] = new JsonObject() },
                     ["Mounts"] = new JsonArray(),

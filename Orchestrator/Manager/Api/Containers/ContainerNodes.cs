@@ -6,12 +6,12 @@ namespace Orchestrator.Manager.Api.Containers;
 /// <summary>Shows a container's node in the fields that classic Swarm used. Pure.</summary>
 internal static class ContainerNodes
 {
-    /// <param name="withShortNames">lists the unqualified names first, because many clients read only one</param>
-    public static void AddToListed(JsonNode container, Node node, bool withShortNames)
+    /// <summary>Lists the unqualified names first, because many clients read only one.</summary>
+    public static void AddToListed(JsonNode container, Node node)
     {
         var unqualified = container.Texts("Names");
         var qualified = unqualified.Select(name => $"/{node.Description.Hostname}{name}");
-        container["Names"] = (withShortNames ? unqualified.Concat(qualified) : qualified).ToJson();
+        container["Names"] = unqualified.Concat(qualified).ToJson();
         foreach (var port in container.Field("Ports").Items())
             ReplaceWildcard(port, "IP", node);
     }

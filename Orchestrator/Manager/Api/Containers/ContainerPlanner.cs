@@ -220,15 +220,15 @@ internal sealed class ContainerPlanner(
         return nodes;
     }
 
-    /// <summary>Throws if the volume may be on a node of version 0.2 or earlier, which reports no volumes.</summary>
+    /// <summary>Throws if the volume may be on an unreachable node that reports no volumes.</summary>
     private void RequireVolumeReports(StateSnapshot state, string name, List<Requirement> others)
     {
         var eligible = state.Nodes.Values.Where(node => node.Description.RunsContainers && IsEligible(node, others));
-        var old = eligible.FirstOrDefault(node =>
+        var silent = eligible.FirstOrDefault(node =>
             !inventories.ContainsKey(node.Id) && !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes));
-        if (old is not null)
-            throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
-                + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}");
+        if (silent is not null)
+            throw ApiException.Conflict($"volume {name} may be on {Hostname(silent)}, which does not report its "
+                + $"volumes: upgrade that node, or add -e constraint:node!={Hostname(silent)}");
     }
 
     private static string Hostname(Node node) => node.Description.Hostname;

@@ -15,7 +15,7 @@ internal static class HeartbeatDiagnosis
         var current = HeartbeatTimeouts.Of(cluster.Spec, nodes: 0).Down;
         var newer = Defaults.NewHeartbeatPeriod * Defaults.HeartbeatGrace;
         yield return new Finding(Severity.Warn, "heartbeat",
-            $"a failed node is detected after {current.TotalSeconds:0} s, the default of earlier versions",
+            $"a failed node is detected after {current.TotalSeconds:0} s, the former default",
             $"its tasks are unavailable for that long; new clusters detect a failure after {newer.TotalSeconds:0} s",
             $"swarmnet update --dispatcher-heartbeat {Text(Defaults.NewHeartbeatPeriod)}, or to keep the current "
             + $"timeout: swarmnet update --down-after {Text(current)}");

@@ -80,13 +80,6 @@ internal static class NetworkDiagnosis
 
     private static IEnumerable<Finding> OfNodes(StateSnapshot state)
     {
-        var nodes = state.Nodes.Values.Where(node => node.IsReady).ToArray();
-        var older = nodes.Where(node => node.Description.Networking is null).ToArray(); // version 0.1
-        if (older.Length > 0)
-            yield return new Finding(Severity.Warn, "networks",
-                $"a version of swarmnet without network support runs on {Names(older)}",
-                "such nodes get no tasks that use a network, and their published ports reach no tasks",
-                "upgrade swarmnet on each listed node");
         var encrypted = state.Networks.Values.Where(network => network.Spec.IsEncrypted).ToArray();
         var unencrypted = NoEncryption.Of(state);
         if (encrypted.Length > 0 && unencrypted.Length > 0)

@@ -95,10 +95,10 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         var use = context.Manager is { } manager
             ? await ReadStateAsync(manager, request, ct)
             : await context.Node.ReadEngineUseAsync(request, ct);
-        // Null means that no manager responded. Managers of version 0.3 and earlier do not support this request.
+        // Null means that no manager responded.
         return use ?? EngineRemovals.WithoutManagers(request)
             ?? throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know "
-                + "what services need, and they are unreachable, locked or of an older version: try again later");
+                + "what services need, and they are unreachable or locked: try again later");
     }
 
     private async Task<EngineUse?> ReadStateAsync(

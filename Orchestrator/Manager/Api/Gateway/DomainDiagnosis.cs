@@ -96,7 +96,7 @@ internal static class DomainDiagnosis
     }
 
     private static IEnumerable<Finding> OfGatewayNodes(GatewayHealth gateway, ServiceRoute[] routes) => routes
-        .Select(route => gateway.Of(route.Service, route.Route)).OfType<RouteProblem>()
+        .Select(route => gateway.Of(route.Route)).OfType<RouteProblem>()
         .DistinctBy(problem => problem.Cause)
         .Select(problem => new Finding(
             Severity.Error, Check, problem.Cause, "requests may fail, and so may the CA's validation", problem.Remedy));

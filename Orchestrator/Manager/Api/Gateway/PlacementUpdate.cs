@@ -1,9 +1,9 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Nodes;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
@@ -13,8 +13,7 @@ internal static class PlacementUpdate
     private const int MaxConstraints = 100;
 
     /// <returns>the value for <see cref="GatewaySettings.Placement"/></returns>
-    public static GatewayPlacement? Apply(
-        ManagerContext manager, StateSnapshot state, GatewaySettingsDto request, int? apiPort)
+    public static GatewayPlacement? Apply(StateSnapshot state, GatewaySettingsDto request, int? apiPort)
     {
         var old = GatewayPorts.PlacementOf(state);
         var constraints = Wire.OptionalSet("Constraints", request.Constraints, MaxConstraints, RequireHardConstraint);
@@ -26,7 +25,6 @@ internal static class PlacementUpdate
         };
         if (!Canonical.Same(old, next))
         {
-            ClusterFormat.Require(manager, Formats.DataSafety, "the gateway's ports and constraints");
             CheckPorts(state, old, next, apiPort);
             CheckNodes(state, next);
             if (RouteAdmission.GatewayPlacementConflict(state, next) is { } conflict)
@@ -63,10 +61,7 @@ internal static class PlacementUpdate
         if (nodes.Length == 0 && RouteIndex.HasRoutes(state))
             throw ApiException.Bad($"no running node meets {string.Join(" and ", next.Constraints)}, so no domain "
                 + "would be served: label a node first, or correct the constraints");
-        if (nodes.FirstOrDefault(node => node.Description.Networking is not null && !next.IsSupportedBy(node))
-            is { } older)
-            throw ApiException.Unavailable("the gateway's ports and constraints are not available yet: node "
-                + $"{older.Description.Hostname} runs an older version of swarmnet; upgrade it, or exclude it with a "
-                + "constraint", ErrorCodes.UpgradeRequired);
+        if (!next.IsDefault)
+            OutdatedNodeGuard.Require(nodes, "a change of the gateway's ports or constraints");
     }
 }

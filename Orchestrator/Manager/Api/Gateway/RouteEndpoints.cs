@@ -83,7 +83,7 @@ internal sealed class RouteEndpoints(ApiContext context)
                 Meta = old?.Meta.Touched(now) ?? ObjectMeta.New(now),
                 TrustedProxies = trusted ?? old?.TrustedProxies ?? [],
                 ProxyProtocolPeers = peers ?? old?.ProxyProtocolPeers ?? [],
-                Placement = PlacementUpdate.Apply(manager, state, request, context.TlsPort),
+                Placement = PlacementUpdate.Apply(state, request, context.TlsPort),
             };
             return [old is null ? Change.Create(next) : Change.Update(next)];
         });

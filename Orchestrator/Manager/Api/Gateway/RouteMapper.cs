@@ -25,7 +25,7 @@ internal static class RouteMapper
         var health = new RouteHealth(state, service, now);
         return routes.Select(route =>
         {
-            var gatewayProblem = gateway.Of(service, route);
+            var gatewayProblem = gateway.Of(route);
             // The first problem that breaks the route wins. Any other problem of the gateway becomes a warning then.
             var problem = new[] { gatewayProblem, health.OfBackend(route), health.OfCertificate(route) }
                 .FirstOrDefault(found => found is { IsServed: false }) ?? gatewayProblem;

@@ -18,7 +18,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
 {
     public HashSet<string> Warnings { get; } = [];
 
-    /// <summary>swarmnet's CLI adds the stack's prefix itself. Its releases before 0.4 send no user agent.</summary>
+    /// <summary>swarmnet's CLI adds the stack's prefix itself. So must a caller without a user agent.</summary>
     private bool SendsFullNames => manager.UserAgent is UserAgents.Swarmnet or "";
 
     public ServiceSpec Resolve(ServiceSpec spec)

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Problems;
 using static Orchestrator.Core.Primitives.Instruments;
 
@@ -62,7 +61,7 @@ internal static class StateGauges
     private static IEnumerable<Measurement<long>> Problems(ManagerContext manager)
     {
         var (state, group) = (manager.Store.Current, manager.Group.Status);
-        var canStore = state.Format >= Formats.Version05 && group.FaultTolerance >= 0;
+        var canStore = group.FaultTolerance >= 0;
         var problems = canStore
             ? state.All(StoredKinds.Problems).Values.Select(open => (open.Id, open.IsCritical))
             : ClusterProblems.Of(state, group, manager.Time.GetUtcNow()).Select(found => (found.Id, found.IsCritical));

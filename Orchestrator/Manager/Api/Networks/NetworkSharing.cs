@@ -1,5 +1,5 @@
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Nodes;
 
 namespace Orchestrator.Manager.Api.Networks;
 
@@ -16,8 +16,7 @@ internal static class NetworkSharing
         var added = StoredNames(state, network, names).Except(network.SharedWith).ToArray();
         if (added.Length == 0)
             return [];
-        // The DNS server of version 0.2 would expose other namespaces' names to the default namespace.
-        OptionSupport.RequireNodes(state.Nodes.Values, AgentCapabilities.MultiTenancy, "shared networks");
+        OutdatedNodeGuard.Require(OutdatedNodeGuard.LiveNodesOf(state), "sharing a network");
         if (added.FirstOrDefault(ns => state.In(ns).NetworkNamed(network.Spec.Name) is not null) is { } taken)
             throw ApiException.Conflict(
                 $"namespace {Namespaces.FromStored(taken)} already has a network named {network.Spec.Name}");

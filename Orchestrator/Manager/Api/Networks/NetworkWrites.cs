@@ -1,6 +1,5 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Safety;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Networks;
@@ -18,7 +17,6 @@ internal static class NetworkWrites
     {
         NetworkValidator.Check(spec);
         NetworkPrivileges.RequireToCreate(manager.Caller, spec);
-        ClusterFormat.Require(manager, Formats.Networks, "networks");
         var network = new SwarmNetwork
         {
             Id = NetworkId.From(manager.Ids.Next()), Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Spec = spec,

@@ -31,6 +31,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     {
         { Status.Message: { Length: > 0 } message } => message,
         { Description.RuntimeError: { Length: > 0 } error } => error,
+        { IsOutdated: true } => $"the node {node.OutdatedReason}",
         _ when node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason) =>
             $"the disk is full, so the node takes no new tasks: {reason}",
         _ when MemoryPressure.Of(node) is { } pressure =>

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Clustering;
@@ -27,9 +26,7 @@ internal static class NodeWrites
         TextChecks.Labels("Labels", spec.Labels, before.Labels);
         if (Draining.ProblemOf(spec) is { } problem)
             throw ApiException.Bad(problem);
-        UsagePlacement.Check(manager, spec, before);
-        if (spec.Labels.ContainsKey(LabelNames.MoveVolumes) && !before.Labels.ContainsKey(LabelNames.MoveVolumes))
-            ClusterFormat.Require(manager, Formats.Pods, "volume moves");
+        UsagePlacement.Check(spec, before);
         return manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, target.Name);

@@ -40,7 +40,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
             ProviderMapper.Create(request, manager.Time.GetUtcNow()), request, manager.Caller.Namespace);
         Decide(manager.State); // before any request to the issuer
         await VerifyAsync(provider, manager.Time);
-        await AccessSetup.EnsureAsync(manager, "identity providers", http.RequestAborted);
+        await AccessSetup.EnsureAsync(manager, http.RequestAborted);
         await manager.CommitAndRespondAsync(http, Decide, StatusCodes.Status201Created);
 
         IEnumerable<Change> Decide(StateSnapshot state)

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Http;
 
@@ -59,9 +58,6 @@ internal sealed class SignInEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
         if (manager.State.All(StoredKinds.IdentityProviders).GetValueOrDefault(name) is not { SignIn: true } provider)
             throw ApiException.Missing($"identity provider {name} does not exist, or offers no login");
-        // Providers created by version 0.3 need this flag. FormatMigration sets it once all managers are upgraded.
-        if (manager.State.Format < Formats.DataSafety)
-            provider = provider with { AddsOfflineScope = true };
         if (http.Request.ContentLength is not <= RequestBody.SmallLimit)
             throw new ApiException(StatusCodes.Status413PayloadTooLarge,
                 $"a Content-Length of at most {RequestBody.SmallLimit} is required");

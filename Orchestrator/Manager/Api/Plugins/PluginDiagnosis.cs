@@ -106,8 +106,7 @@ internal static class PluginDiagnosis
             { Phase: PluginPhase.Unknown } => new(Severity.Warn, Check, $"{name} cannot be checked: {report.Error}",
                 "the plugin may not be running there", "run swarmnet doctor on that node"),
             _ => new(Severity.Error, Check, $"{name} cannot run: {report.Error}", effect,
-                (report.Phase == PluginPhase.Unsupported ? "upgrade swarmnet" : "install or repair the plugin")
-                + $" on that node, or run swarmnet plugin disable {report.Name}"),
+                $"install or repair the plugin on that node, or run swarmnet plugin disable {report.Name}"),
         };
     }
 }

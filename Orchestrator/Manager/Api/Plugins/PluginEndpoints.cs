@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Webhooks;
@@ -51,7 +50,6 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var (manager, name, ct) = (context.RequireManager(http), NameOf(http), http.RequestAborted);
         var request = await RequestBody.ReadAsync(http, PluginJson.Wire.PluginUpdateDto);
-        ClusterFormat.Require(manager, Formats.Plugins, "plugins");
         var local = RequireKnown(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
         var statuses = enables

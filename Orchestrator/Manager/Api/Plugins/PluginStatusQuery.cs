@@ -39,8 +39,6 @@ internal static class PluginStatusQuery
                 return new(node, context.Plugins?.Inspect(name) ?? []);
             if (!node.IsReady)
                 return new(node, [], PluginPhase.Unknown, "the node is not ready");
-            if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Plugins)) // version 0.2 or earlier
-                return new(node, [], PluginPhase.Unsupported, "the node runs an older version of swarmnet");
             using var permit = await permits.AcquireAsync(ct);
             using var stop = new Deadline(NodeTimeout, manager.Time, deadline.Token);
             try

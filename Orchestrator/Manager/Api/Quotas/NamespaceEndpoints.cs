@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Quotas;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
@@ -122,8 +121,6 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     {
         var quota = request.Quota;
         var queue = request.Queue is null ? row.Queue : QueueMapper.Apply(row.Queue, request.Queue);
-        if (queue is not null)
-            ClusterFormat.Require(manager, Formats.Usage, "queues");
         return row with
         {
             Meta = row.Meta.Touched(manager.Time.GetUtcNow()),

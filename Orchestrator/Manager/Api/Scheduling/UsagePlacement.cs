@@ -2,7 +2,6 @@ using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
@@ -26,23 +25,15 @@ internal static class UsagePlacement
             ? Error(LabelNames.UsageWeights, text, UsageOptions.ParseWeights(text).Expected)
             : null;
 
-    public static void RequireFormat(ManagerContext manager, ClusterSpec spec, ClusterSpec before)
-    {
-        if (spec.Strategy == SchedulingStrategy.Usage
-            || Changed(spec.Labels, before.Labels, LabelNames.UsageWeights) is not null)
-            ClusterFormat.Require(manager, Formats.Usage, "the usage strategy and its weights");
-    }
-
-    public static void Check(ManagerContext manager, NodeSpec spec, NodeSpec before)
+    public static void Check(NodeSpec spec, NodeSpec before)
     {
         if (Changed(spec.Labels, before.Labels, LabelNames.NodeWeight) is not { } text)
             return;
         if (Error(LabelNames.NodeWeight, text, UsageOptions.ParseNodeWeight(text).Expected) is { } error)
             throw ApiException.Bad(error);
-        ClusterFormat.Require(manager, Formats.Usage, "node weights");
     }
 
-    /// <summary>A label that version 0.2 or earlier stored without validation must not block other changes.</summary>
+    /// <summary>A label that an older record holds without validation must not block other changes.</summary>
     private static string? Changed(
         ImmutableSortedDictionary<string, string> labels, ImmutableSortedDictionary<string, string> before,
         string name) =>

@@ -74,7 +74,7 @@ internal static class FileVersionWrites
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
             var desired = build(versions);
             SecretOrConfigValidator.Check(kind, desired);
-            SecretOrConfigValidator.RequireSupported(manager, desired);
+            SecretOrConfigValidator.CheckDriver(manager, desired);
             if (HasContentOf(current, desired))
             {
                 newest = current.Id;

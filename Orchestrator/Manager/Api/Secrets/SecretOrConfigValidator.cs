@@ -24,19 +24,11 @@ internal static class SecretOrConfigValidator
             throw ApiException.Bad($"{kind.Name} {file.Name} is not a valid template: {problem}");
     }
 
-    /// <summary>Rejects fields that an older manager does not know, and a driver that cannot be used.</summary>
-    public static void RequireSupported(ManagerContext manager, SecretOrConfig file)
+    /// <summary>Rejects a driver that cannot be used.</summary>
+    public static void CheckDriver(ManagerContext manager, SecretOrConfig file)
     {
-        if (file.Driver is { } driver)
-            CheckDriver(manager, file, driver);
-        if (TemplatedFiles.HasPodFields(file))
-            ClusterFormat.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
-        if (TemplatedFiles.IsExtended(file))
-            ClusterFormat.Require(manager, Formats.Version06, TemplatedFiles.ExtendedFeature);
-    }
-
-    private static void CheckDriver(ManagerContext manager, SecretOrConfig file, DriverConfig driver)
-    {
+        if (file.Driver is not { } driver)
+            return;
         if (!file.Data.IsEmpty)
             throw ApiException.Bad("Data: a secret with a driver gets its value from the plugin: omit the data");
         if (file.IsTemplate)
@@ -44,7 +36,6 @@ internal static class SecretOrConfigValidator
                 + "templated config or secret instead");
         TextChecks.Identifier("Driver.Name", driver.Name);
         TextChecks.Labels("Driver.Options", driver.Options);
-        ClusterFormat.Require(manager, Formats.Plugins, "secrets with a driver");
         if (DriverSecrets.ProviderOf(manager.State, driver) is null)
             throw ApiException.Bad(
                 $"Driver: no secret provider plugin named '{driver.Name}' is enabled: see swarmnet plugin ls");

@@ -23,8 +23,7 @@ internal static class SecretOrConfigWrites
     public static Task CreateAsync(ManagerContext manager, FileKind kind, SecretOrConfig file, CancellationToken ct)
     {
         SecretOrConfigValidator.Check(kind, file);
-        ClusterFormat.Require(manager, Formats.Secrets, $"{kind.Name}s");
-        SecretOrConfigValidator.RequireSupported(manager, file);
+        SecretOrConfigValidator.CheckDriver(manager, file);
         var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
         return manager.CommitAsync(state => FileVersions.Of(state, created).Any()
             ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")

@@ -47,7 +47,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         };
         if (account.Bindings.IsEmpty)
             throw ApiException.Bad("Roles: a service account needs at least one role, such as viewer");
-        await AccessSetup.EnsureAsync(manager, "service accounts", http.RequestAborted);
+        await AccessSetup.EnsureAsync(manager, http.RequestAborted);
         await manager.CommitAsync(state => Creation(manager.Caller, state, account), http.RequestAborted);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, Describe(account, []), ServiceAccountJson.Wire.ServiceAccountDto);

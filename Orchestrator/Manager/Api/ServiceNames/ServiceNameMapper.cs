@@ -1,4 +1,3 @@
-using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -97,10 +96,9 @@ internal static class ServiceNameMapper
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
-        var required = ServiceNameRequirements.Of(spec);
-        if (state.Nodes.Values.FirstOrDefault(node => node.IsOutdatedFor(required)) is { } older)
-            yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
-                + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
+        if (state.Nodes.Values.FirstOrDefault(node => node is { IsDown: false, IsOutdated: true }) is { } outdated)
+            yield return $"the containers on node {outdated.Description.Hostname} may not resolve the name, because "
+                + $"the node {outdated.OutdatedReason}";
         if (spec is { Services.IsEmpty: true, ExternalName.Length: 0 }) // no selector, and so no endpoints
             yield return "it lists no service, so it leads to no task";
         if (spec.Headless && spec.Ports.Any(port => port.Port != port.TargetPort))

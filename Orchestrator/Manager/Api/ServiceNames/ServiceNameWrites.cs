@@ -1,10 +1,7 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
@@ -14,7 +11,6 @@ internal static class ServiceNameWrites
     /// <returns>the new ID</returns>
     public static async Task<string> CreateAsync(ManagerContext manager, ServiceNameSpecDto sent, CancellationToken ct)
     {
-        ClusterFormat.Require(manager, Formats.Pods, "service names");
         var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
         await manager.CommitAsync(state => Create(state, new ServiceNameRecord
         {
@@ -47,7 +43,6 @@ internal static class ServiceNameWrites
         if (state.All(StoredKinds.ServiceNames).Count >= ServiceNameRules.MaxPerNamespace)
             throw ApiException.Conflict(
                 $"a namespace can have {ServiceNameRules.MaxPerNamespace} service names: remove unused ones");
-        RequireUpgradedCluster(state, name.Spec);
         return SaveWithVirtualIp(state, name, Change.Create);
     }
 
@@ -62,9 +57,6 @@ internal static class ServiceNameWrites
             manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
         if (spec.Name != stored.Spec.Name)
             throw ApiException.Bad("Name: a service name cannot be renamed; change DnsName, or create another");
-        // Only new features are checked, so that an older node that joins later does not block other changes.
-        if (!ServiceNameRequirements.Of(stored.Spec).HasFlag(ServiceNameRequirements.Of(spec)))
-            RequireUpgradedCluster(state, spec);
         if (ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec)))
             return portMoves;
         var updated = stored with { Spec = spec, Meta = stored.Meta.Touched(now) };
@@ -73,16 +65,6 @@ internal static class ServiceNameWrites
 
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
         ServiceNameMapper.ToDto(spec, spec.Network.Value);
-
-    /// <summary>Version 0.2 has no service names, and version 0.3 none for single replicas.</summary>
-    private static void RequireUpgradedCluster(StateSnapshot state, ServiceNameSpec spec)
-    {
-        var hasSlot = spec.Services.Any(SlotTargets.HasSlot);
-        var feature = hasSlot ? "service names for single replicas" : "service names";
-        OptionSupport.RequireNodes(state.Nodes.Values, ServiceNameRequirements.Of(spec), feature);
-        if (hasSlot && state.Format < Formats.DataSafety)
-            throw OptionSupport.UpgradeRequired(feature, "a manager");
-    }
 
     private static IEnumerable<Change> SaveWithVirtualIp(
         StateSnapshot state, ServiceNameRecord name, Func<IStoreObject, Change> put)

@@ -9,21 +9,15 @@ namespace Orchestrator.Manager.Api.Services;
 /// <summary>Resolves the defaults of each new revision, and stores them with it. Pure.</summary>
 internal static class DefaultsAdmission
 {
-    public static ImmutableArray<Change> Admit(StateSnapshot state, ImmutableArray<Change> changes)
-    {
-        if (state.Format < Formats.Version06)
-            return changes;
-        return ImmutableArray.CreateRange(changes, change =>
+    public static ImmutableArray<Change> Admit(StateSnapshot state, ImmutableArray<Change> changes) =>
+        ImmutableArray.CreateRange(changes, change =>
             change is { BaseVersion: 0, Value: ServiceRevision revision } // version 0: newly created
                 ? change with { Value = revision with { StoredDefaults = Resolve(state, revision.Spec) } }
                 : change);
-    }
 
     /// <param name="state">before the spec is stored</param>
     public static ResolvedDefaults Resolve(StateSnapshot state, ServiceSpec spec)
     {
-        if (state.Format < Formats.Version06)
-            return Version05Defaults.Of(spec);
         var defaults = ImageDefaults.Of(spec);
         if (!WritableMounts.Exist(spec.Template))
             return defaults;
@@ -31,7 +25,7 @@ internal static class DefaultsAdmission
         var oldGroup = old is null ? null : state.DefaultsOf(old).Group;
         return defaults with
         {
-            // A group that version 0.5 has deployed keeps its members through their updates.
+            // A group that is already deployed keeps its members through their updates.
             Group = oldGroup?.Name == defaults.Group?.Name ? oldGroup : defaults.Group,
             Claims = defaults.Claims.AddRange(CopiedClaims(state, spec, defaults, old)),
         };

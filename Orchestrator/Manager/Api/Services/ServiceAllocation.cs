@@ -3,6 +3,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services.Specs;
 
@@ -29,7 +30,7 @@ internal static class ServiceAllocation
         DependencyValidator.CheckCycles(service, state);
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        service = PullCredentials.WithLegacyAuthCopy(state, service); // version 0.3 cannot read pull secrets
+        service = CopiedLogins.RemoveFrom(service);
         if (!ServiceAllocator.TryAllocateGrowing(state, service, out var allocated, out var subnets, out var problem))
             throw AllocationError(state, service, problem);
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)

@@ -7,12 +7,12 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Volumes;
 
@@ -52,12 +52,11 @@ internal static class ServiceWrites
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
-        var mayDefaultToStartFirst = manager.State.Format >= Formats.DataSafety;
-        spec = spec with { Namespace = manager.Namespace, HasAutomaticOrder = mayDefaultToStartFirst };
+        spec = spec with { Namespace = manager.Namespace, HasAutomaticOrder = true };
         SpecValidator.Check(spec);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
         spec = GeneratedTags.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
-        OptionSupport.Require(manager, spec);
+        OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
@@ -89,7 +88,7 @@ internal static class ServiceWrites
     {
         // An empty name keeps the stored one, so a placeholder is validated instead.
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
-        OptionSupport.Require(manager, JobSchedule.WithCronSemantics(spec, stored));
+        OutdatedNodeGuard.RequireForAccessRules(manager.State, spec with { Name = stored.Name });
     }
 
     /// <summary>An automated update, such as from a deploy webhook. Returns null if it is skipped.</summary>
@@ -196,7 +195,7 @@ internal static class ServiceWrites
         var warnings = await manager.CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
-            OptionSupport.Require(manager, spec);
+            OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
             settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(state, spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(

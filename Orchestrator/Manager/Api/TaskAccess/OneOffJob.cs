@@ -1,6 +1,5 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
@@ -28,7 +27,6 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         manager.Audit?.Name = source.Spec.Name;
         manager.Require(new Permission(Verb.Create, "service"), "the command runs in a temporary service");
         ServicePrivileges.RequireControl(manager, state, source);
-        ClusterFormat.Require(manager, Formats.Version05, "commands in new tasks");
         var suffix = $"-exec-{manager.Ids.Next()[..6]}";
         var name = source.Spec.Name[..Math.Min(source.Spec.Name.Length, Limits.NameLength - suffix.Length)] + suffix;
         try

@@ -55,8 +55,6 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         manager.Audit?.Name = TaskTargets.NameOf(state, task);
         ServicePrivileges.RequireTaskAccess(manager, state, task);
         var selected = ContainerChoice.IsPodContainer(state, task, container) ? container : "";
-        if (selected.Length > 0 && ContainerChoice.NodeProblem(state, task) is { } problem)
-            throw ApiException.Conflict(problem);
         if (!http.WebSockets.IsWebSocketRequest)
         {
             var target = new TaskTargetDto { Id = task.Key, Name = TaskTargets.NameOf(state, task) };

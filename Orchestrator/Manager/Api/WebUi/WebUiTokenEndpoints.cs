@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
@@ -39,7 +38,6 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
-        ClusterFormat.Require(manager, Formats.Secrets, "web UI tokens"); // all managers must support this format
         var isReadOnly = request.LooksOnly;
         AccessRole[] roles = isReadOnly ? [AccessRole.WebUiViewer] : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
         foreach (var role in roles) // prevents privilege escalation: the caller must have each role of the token

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
 
@@ -11,7 +10,6 @@ internal static class DeployWebhookWrites
     public static async Task<(DeployWebhook Webhook, string Secret)> CreateAsync(
         ManagerContext manager, string service, CancellationToken ct)
     {
-        ClusterFormat.Require(manager, Formats.Hooks, "deploy webhooks");
         var token = AccessToken.Create(manager.Ids);
         var webhook = new DeployWebhook
         {

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
@@ -10,11 +9,6 @@ internal static class EventWebhookWrites
     public static Task CreateAsync(ManagerContext manager, EventWebhook webhook, CancellationToken ct)
     {
         EventWebhookValidator.Check(webhook);
-        if (webhook.Target != WebhookTarget.Http)
-            ClusterFormat.Require(manager, Formats.Plugins, "webhooks for NATS, Slack and plugins");
-        if (webhook.Heartbeat is not null
-            || webhook.Events.Any(pattern => pattern.StartsWith(ProblemEvents.Type, StringComparison.Ordinal)))
-            ClusterFormat.Require(manager, Formats.Version05, "heartbeats and events of problems");
         if (webhook.Target == WebhookTarget.Plugin
             && !manager.State.PluginsFor(ExtensionPoints.Events).Any(item => item.Name == webhook.PluginName))
             throw ApiException.Bad($"Url: '{webhook.PluginName}' is not an enabled plugin with the extension point "

@@ -13,10 +13,8 @@ internal static class TrafficPoll
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalPerNode = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Nodes of version 0.2 or earlier have no proxy.</summary>
     public static IEnumerable<Node> NodesOf(StateSnapshot state) => state.Nodes.Values.Where(node =>
-        node is { Description.Networking: not null, Status.HasLeft: false }
-        && node.Description.Capabilities.HasFlag(AgentCapabilities.Gateway));
+        node is { Description.Networking: not null, Status.HasLeft: false });
 
     /// <summary>The pause between polls, which keeps a manager under 100 streams per second.</summary>
     public static TimeSpan Interval(StateSnapshot state) =>

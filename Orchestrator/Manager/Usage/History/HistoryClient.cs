@@ -14,7 +14,7 @@ internal sealed class HistoryClient(ClusterConnector connector, TimeProvider tim
     private HttpClient? _client;
 
     /// <param name="manager"><c>ip:port</c></param>
-    /// <exception cref="IOException">the manager is unreachable, too slow, or older than version 0.3</exception>
+    /// <exception cref="IOException">the manager is unreachable or too slow</exception>
     public async Task<byte[]> FetchAsync(string manager, HistoryRequest request, CancellationToken ct)
     {
         using var deadline = new Deadline(CallTimeout, time, ct);

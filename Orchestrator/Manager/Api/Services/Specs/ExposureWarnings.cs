@@ -19,8 +19,6 @@ internal static class ExposureWarnings
     public static List<string> Of(ServiceSpec spec, StateSnapshot state)
     {
         List<string> warnings = [.. NetworkPolicyChecks.Warnings(spec, state), .. BypassedRules.Of(spec, state)];
-        if (NetworkPolicyChecks.OlderNodeWarning(spec, state) is { } older)
-            warnings.Add(older);
         if (!GatewayOptions.Domains.IsSet(spec))
             return warnings;
         warnings.AddRange(BypassedRules.OfNewRules(spec, state));

@@ -57,20 +57,6 @@ internal static class NetworkPolicyChecks
         return warnings;
     }
 
-    /// <summary>Before version 0.4, a node misdirects the replies of a task with an egress limit.</summary>
-    public static string? OlderNodeWarning(ServiceSpec spec, StateSnapshot state)
-    {
-        if (NetworkPolicyOptions.BandwidthOut.Of(spec) == 0
-            || (spec.Endpoint?.Ports ?? []).All(port => port.Mode == PublishMode.Host))
-            return null;
-        var older = state.Nodes.Values.FirstOrDefault(node => node.Description.Networking is not null
-            && !node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety));
-        return older is null
-            ? null
-            : $"node {older.Description.Hostname} runs an older version, where --bandwidth-out cuts the tasks of "
-                + $"{spec.Name} off from the routing mesh: upgrade it, or set --bandwidth-out 0";
-    }
-
     /// <summary>Reports the allow-list entries that name no service, for <c>doctor</c>.</summary>
     public static IEnumerable<string> UnknownCallers(StateSnapshot state, ServiceSpec spec) =>
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)

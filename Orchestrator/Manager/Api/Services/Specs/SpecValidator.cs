@@ -10,8 +10,8 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// <summary>Rejects a spec that could never run, before it is stored.</summary>
 internal static class SpecValidator
 {
-    /// <param name="before">the stored spec; values that older versions accepted must not block updates. Version 0.1
-    /// accepted invalid labels and placement keys, and 0.4 and earlier accepted misplaced access rules</param>
+    /// <param name="before">the stored spec; its values must not block updates. Older records may have invalid
+    /// labels and placement keys, and misplaced access rules</param>
     public static void Check(ServiceSpec spec, ServiceSpec? before = null)
     {
         var stored = before is null ? [] : Expressions(before);

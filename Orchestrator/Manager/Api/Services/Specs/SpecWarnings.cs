@@ -88,7 +88,7 @@ internal static class SpecWarnings
 
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
-        var capabilities = SecurityFilters.RequiredCapabilities(spec, HostRestrictions.None);
+        var capabilities = SecurityFilters.RequiredCapabilities(spec);
         var names = capabilities == AgentCapabilities.None ? "" : HostAccessSetting.Format(capabilities);
         if (names.Length == 0)
             yield break;
