@@ -68,8 +68,7 @@ internal sealed class ApiHost : IAsyncDisposable
     }
 
     /// <summary>Makes this node the manager of its own cluster.</summary>
-    /// <param name="isOlder">simulates a cluster that still has an older manager, for example without networks</param>
-    public async Task<ApiHost> AsManagerAsync(bool isOlder = false)
+    public async Task<ApiHost> AsManagerAsync()
     {
         Node.Status = new LocalNodeStatus
         {
@@ -85,17 +84,13 @@ internal sealed class ApiHost : IAsyncDisposable
             {
                 Spec = new NodeSpec { Role = NodeRole.Manager }, ManagerAddress = "10.0.0.1:2377",
             }));
-        if (!isOlder)
-        {
-            await ApplyAsync(
-                Change.Create(new SwarmNetwork
-                {
-                    Id = new NetworkId("ingressid"), Meta = Now(), Number = 1, Subnet = "10.0.0.0/24", Gateway = "10.0.0.1",
-                    Spec = new NetworkSpec { Name = "ingress", Ingress = true },
-                }),
-                Change.Update(State.Cluster! with { LastNetwork = 1 }));
-            await Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, CancellationToken.None);
-        }
+        await ApplyAsync(
+            Change.Create(new SwarmNetwork
+            {
+                Id = new NetworkId("ingressid"), Meta = Now(), Number = 1, Subnet = "10.0.0.0/24", Gateway = "10.0.0.1",
+                Spec = new NetworkSpec { Name = "ingress", Ingress = true },
+            }),
+            Change.Update(State.Cluster! with { LastNetwork = 1 }));
         Context.Manager = new ManagerContext(Store, Proposer, Group, Logs, TimeProvider.System, ids)
         {
             Stats = null!, Streams = new UnreachableNodes(), Resolver = (_, _) => Task.FromResult<IPAddress[]?>(null),

@@ -153,7 +153,7 @@ public sealed class ClusterKeysEndpointTests
             Change.Update(_host.State.Cluster! with { CaCertificate = ca.CertificatePem, CaKey = ca.KeyPem }),
             Change.Update(node with
             {
-                Tls = new NodeTls(), Description = node.Description with { Capabilities = AgentCapabilities.CaRotation },
+                Tls = new NodeTls(),
             }));
     }
 

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;

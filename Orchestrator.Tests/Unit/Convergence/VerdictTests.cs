@@ -27,7 +27,11 @@ public sealed class VerdictTests
     private ControlPlane Plane => _commands.Cluster.Plane;
 
     [SetUp]
-    public Task StartAsync() => StartClusterAsync(Formats.Version06);
+    public async Task StartAsync()
+    {
+        _commands = await CommandCluster.StartAsync();
+        _commands.RunsTasks = false;
+    }
 
     [TearDown]
     public async Task StopAsync()
@@ -174,16 +178,6 @@ public sealed class VerdictTests
         Assert.That(await StatusesAsync(), Is.EqualTo("deployed deployed failed"));
     }
 
-    [Test]
-    public async Task The_client_fails_such_a_deployment_while_a_manager_is_older()
-    {
-        await _commands.DisposeAsync();
-        await StartClusterAsync(Formats.Version05);
-        await DeployCodeAsync("old");
-        _volumesHaveData = true;
-        Assert.That((await DeployCodeAsync("new", exitCode: 6)).Error, Does.Contain("do not have the local files"));
-    }
-
     [TestCase("app", "web.1 keeps running until its replacement is running")]
     [TestCase("--update-order stop-first app", "web.1 stops first, as soon as its replacement is prepared")]
     [TestCase("-d --mode replicated-job app", "web.1 can run to completion until the deadline")]
@@ -205,12 +199,6 @@ public sealed class VerdictTests
         await RunAsync($"{Create} --constraint node.id==a --max-unavailable 0 --mount type=volume,source=data,target=/d app");
         await ExpectAsync("node drain a", 1, 70, 72, "the drain is not complete: task web.1 keeps running, because ");
         await ExpectAsync("node drain --deadline 150s a", 0, 78, 82, "no tasks remain on the node");
-    }
-
-    private async Task StartClusterAsync(int format)
-    {
-        _commands = await CommandCluster.StartAsync(format);
-        _commands.RunsTasks = false;
     }
 
     private Task<CliOutcome> DeployCodeAsync(string code, string flag = "", int exitCode = 0)

@@ -20,7 +20,6 @@ public sealed class DomainUpdateTests
     {
         _plane = NetworkedPlane.Create();
         _plane.AddNetworkedNode(Node.Value, 1);
-        _plane.ChangeNode(Node.Value, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.Gateway } });
         _plane.AddNetwork("back");
     }
 

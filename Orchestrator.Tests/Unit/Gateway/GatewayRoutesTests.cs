@@ -108,13 +108,13 @@ public sealed class GatewayRoutesTests
     }
 
     [Test]
-    public void Only_upgraded_nodes_that_meet_the_constraints_have_routes_and_keys()
+    public void Only_nodes_that_meet_the_constraints_have_routes_and_keys()
     {
         PutCertificate("web.test", "secret key");
         Next();
-        Place("node.hostname==idle");
+        Place("node.hostname==edge");
         AssertWithdrawn(Next()!);
-        _plane.ChangeNode("idle", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.DataSafety } });
+        _plane.ChangeNode("idle", node => node with { Description = node.Description with { Hostname = "edge" } });
         var joined = Next()!;
         Assert.That((joined.Services.Sum(service => service.Http!.Routes.Length), joined.Certificates.Length), Is.EqualTo((2, 1)));
         _plane.ChangeNode("idle", node => node with { Description = node.Description with { Hostname = "other" } });

@@ -2,6 +2,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Gateway;

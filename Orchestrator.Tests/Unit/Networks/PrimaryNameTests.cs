@@ -32,7 +32,6 @@ public sealed class PrimaryNameTests
         _plane.AddNetworkedNode("one", 1);
         _plane.AddNetworkedNode("two", 2);
         _plane.AddNetworkedNode("three", 3);
-        _plane.EnableRoles();
         _db = _plane.AddService("pg_db", 0, spec => Roles.Probed(spec) with
         {
             Template = spec.Template with { Networks = [new() { Network = "net-net", Aliases = ["db"] }] },

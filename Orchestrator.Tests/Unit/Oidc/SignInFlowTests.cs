@@ -7,11 +7,13 @@ using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
-using Orchestrator.Executable.Composition;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Api.Oidc;
 using Orchestrator.Tests.Unit.Builders;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Oidc;
 
@@ -58,7 +60,7 @@ internal sealed class SignInFlowTests
         var store = new StateStore();
         store.Apply(1, new Transaction
         {
-            Format = Formats.Plugins,
+            Format = OlderState.OfVersion03,
             Changes = [Change.Create(new Cluster { Id = new("c") }), Change.Create(Provider with { SignIn = true, Scopes = ["email"] })],
         });
         store.Apply(2, FormatMigration.To(Transaction.CurrentFormat, store.Current, new NetworkId("n"), default));

@@ -8,18 +8,6 @@ internal static class Roles
     public static ServiceSpec Probed(ServiceSpec spec) =>
         spec with { Labels = spec.Labels.Add("swarmnet.primary.http", ":8008/primary") };
 
-    public static void EnableRoles(this ControlPlane plane)
-    {
-        foreach (var name in plane.State.Nodes.Keys)
-            plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with
-                {
-                    Capabilities = node.Description.Capabilities | AgentCapabilities.RoleProbes | AgentCapabilities.Pods,
-                },
-            });
-    }
-
     public static void ReportRole(this ControlPlane plane, ServiceTask task, bool isPrimary = true)
     {
         var status = plane.State.Task(task.Id)!.Status with { IsPrimary = isPrimary };

@@ -1,5 +1,6 @@
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Orchestrator.Core.Guesses;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Support.Harness;
 
 namespace Orchestrator.Tests.Unit.Rules;
@@ -10,11 +11,11 @@ public sealed class GuessTests
 {
     [TestCase(nameof(DatabaseImages)), TestCase(nameof(ImageDefaults))]
     public void Only_the_API_uses_the_table_of_images(string type) =>
-        Assert.That(UsersOf(type).Where(file => !file.IsIn("Core/Guesses", "Manager/Api")).Select(file => file.Path), Is.Empty);
+        Assert.That(UsersOf(type).Where(file => !file.IsIn("Core/Guesses", "Core/StoredData/UnstoredDefaults.cs", "Manager/Api")).Select(file => file.Path), Is.Empty);
 
     [Test]
-    public void The_defaults_of_the_last_release_apply_only_where_it_has_stored_or_sent_none() => Assert.That(
-        UsersOf(nameof(Version05Defaults)).Select(file => Path.GetFileName(file.Path)),
+    public void The_defaults_of_version_0_5_apply_only_where_it_has_stored_none() => Assert.That(
+        UsersOf(nameof(UnstoredDefaults)).Select(file => Path.GetFileName(file.Path)),
         Is.EquivalentTo(["RevisionDefaults.cs", "SavedAssignments.cs"]));
 
     [Test]

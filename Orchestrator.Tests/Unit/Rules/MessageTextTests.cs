@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
@@ -9,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Rules;
 [Category("Slow")]
 public sealed class MessageTextTests
 {
-    private static readonly string[] Conversions = ["Core/Model/Tasks/LegacyMessages.cs", "Client/Transport/DockerMessages.cs"];
+    private static readonly string[] Conversions = ["Core/Model/Tasks/StoredMessages.cs", "Client/Transport/DockerMessages.cs"];
 
     /// <summary>They turn the errors of other programs and libraries into typed results or better messages.</summary>
     private static readonly string[] EdgeParsers =

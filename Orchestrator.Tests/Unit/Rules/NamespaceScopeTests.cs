@@ -10,7 +10,7 @@ public sealed class NamespaceScopeTests
     private static readonly string[] ClusterLevel =
     [
         "Access/", "Audit/", "Recovery/", "Containers/", "Engines/", "Http/", "Info/", "Metrics/", "Nodes/", "Oidc/",
-        "Quotas/", "Queues/", "Clustering/", "WebUi/", "ApiContext.cs", "ManagerContext.cs", "Common/ClusterFormat.cs",
+        "Quotas/", "Queues/", "Clustering/", "WebUi/", "ApiContext.cs", "ManagerContext.cs", "Upgrades/ClusterFormat.cs",
         "Common/Proposals.cs",
     ];
 

@@ -157,7 +157,6 @@ public sealed class PrimaryLastTests
 
     private ServiceTask[] Create(Func<ServiceSpec, ServiceSpec>? change = null)
     {
-        Plane.EnableRoles();
         _db = _cluster.Create(
             "pg", VolumeCluster.Named("data-{{.Task.Slot}}"), 3, spec => Roles.Probed(change?.Invoke(spec) ?? spec));
         return Plane.Running(_db);

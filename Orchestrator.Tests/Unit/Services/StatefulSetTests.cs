@@ -91,11 +91,6 @@ internal sealed class StatefulSetTests
     private static (VolumeCluster Cluster, ServiceTask Task) Deploy(params string[] options)
     {
         var cluster = new VolumeCluster();
-        foreach (var name in cluster.State.Nodes.Keys)
-            cluster.Plane.ChangeNode(name, node => node with
-            {
-                Description = node.Description with { Capabilities = AgentCapabilities.ProbesAndFencing },
-            });
         var service = cluster.Plane.AddService("app", 1, spec => Labelled(spec, options));
         cluster.Run();
         return (cluster, cluster.Plane.Running(service).Single());

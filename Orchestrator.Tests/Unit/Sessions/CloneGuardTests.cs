@@ -22,7 +22,6 @@ public sealed class CloneGuardTests
     [SetUp]
     public void SetUp()
     {
-        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddCluster();
         _plane.AddNode(Id.Value);
         var context = new DispatchingContext(_plane.Store, new StoreProposer(_plane.Store), _clock, _plane.Ids);

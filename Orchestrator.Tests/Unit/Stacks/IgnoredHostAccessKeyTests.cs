@@ -1,6 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Unit.Kubernetes;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -12,11 +13,11 @@ public sealed class IgnoredHostAccessKeyTests
     private const string Deploy = "stack deploy -d --resolve-image never -c - shop";
     private const AgentCapabilities All = AgentCapabilities.AllowsPrivileged | AgentCapabilities.AllowsDevices | AgentCapabilities.AllowsHostPid;
 
-    [TestCase(Formats.Secrets)]
-    [TestCase(Formats.Plugins)]
+    [TestCase(OlderState.OfVersion02)]
+    [TestCase(OlderState.OfVersion03)]
     public async Task Every_deployment_omits_the_access_with_a_warning(int format)
     {
-        await using var cluster = await UpgradedAsync(format, wasUpgradedBefore: format > Formats.Secrets);
+        await using var cluster = await UpgradedAsync(format, wasUpgradedBefore: format > OlderState.OfVersion02);
         await cluster.OkAsync("stack diff --resolve-image never -c - shop", Compose("agent", 1));
         for (var version = 1; version <= 3; version++)
         {
@@ -29,7 +30,7 @@ public sealed class IgnoredHostAccessKeyTests
     [Test]
     public async Task The_access_is_granted_once_a_node_allows_all_of_it_and_is_then_kept()
     {
-        await using var cluster = await UpgradedAsync(Formats.Secrets);
+        await using var cluster = await UpgradedAsync(OlderState.OfVersion02);
         foreach (var (allowed, expected) in new[] { (AgentCapabilities.AllowsDevices, AgentCapabilities.None), (All, All), (AgentCapabilities.None, All) })
         {
             var node = cluster.State.Node(FakeNode.Id)!;
@@ -39,8 +40,8 @@ public sealed class IgnoredHostAccessKeyTests
         }
     }
 
-    [TestCase(Formats.Secrets, "later")]
-    [TestCase(Formats.Plugins, "agent")]
+    [TestCase(OlderState.OfVersion02, "later")]
+    [TestCase(OlderState.OfVersion03, "agent")]
     public async Task A_service_of_a_later_version_gets_what_its_file_requests(int format, string name)
     {
         await using var cluster = await UpgradedAsync(format);

@@ -25,7 +25,7 @@ public sealed class LogShapeTests
         var recorded = File.Exists(Recorded) ? File.ReadAllText(Recorded) : "";
         if (Environment.GetEnvironmentVariable("REWRITE") == "1" && recorded.Split('\n')[0] != Formats)
             File.WriteAllText(Recorded, recorded = shape);
-        Assert.That(recorded, Is.EqualTo(shape), "a record of the log has changed: raise StoredKinds.CurrentFormat, "
+        Assert.That(recorded, Is.EqualTo(shape), "a record of the log has changed: raise Formats.Current, "
             + "see that the lower ones are still read, then run this test with REWRITE=1");
     }
 

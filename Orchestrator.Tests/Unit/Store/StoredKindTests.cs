@@ -21,11 +21,11 @@ public sealed class StoredKindTests
     }
 
     [Test]
-    public void Released_kinds_keep_their_snapshot_order_and_format_and_no_other_kind_claims_a_released_format() =>
-        Assert.That(
-            string.Join(", ", StoredKinds.All.Where(kind => kind.Format <= 9).Select(kind => $"{kind.Table} {kind.Format}")),
-            Is.EqualTo("Clusters 4, Nodes 4, Networks 5, Secrets 9, Configs 9, Hooks 9, Services 4, ServiceHooks 9, "
-                + "Revisions 4, Tasks 4, Containers 5, PageTokens 9"));
+    public void Released_kinds_keep_their_snapshot_order()
+    {
+        var released = "Clusters Nodes Networks Secrets Configs Hooks Services ServiceHooks Revisions Tasks Containers PageTokens".Split(' ');
+        Assert.That(StoredKinds.All.Select(kind => kind.Table.ToString()).Where(released.Contains), Is.EqualTo(released));
+    }
 
     [TestCaseSource(nameof(RecordTypes))]
     public void Every_kind_round_trips_through_log_snapshot_and_backup(Type type)
@@ -77,7 +77,7 @@ public sealed class StoredKindTests
 
     private static void Apply(StateStore store, Change change)
     {
-        var entry = RecordSerializer.Serialize(Transaction.Of(change) with { Format = StoredKinds.CurrentFormat });
+        var entry = RecordSerializer.Serialize(Transaction.Of(change) with { Format = Transaction.CurrentFormat });
         Assert.That(store.Apply(store.Current.Index + 1, entry).Rejection, Is.Null);
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Core.StoredData;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
@@ -104,7 +105,7 @@ internal sealed class InterruptionTests
     private static void AssertDetails(TaskStatus status, TaskError expected)
     {
         Assert.That(status.StoredDetails, Is.EqualTo(expected));
-        Assert.That(LegacyMessages.DetailsOf(status), Is.EqualTo(expected));
+        Assert.That(StoredMessages.DetailsOf(status), Is.EqualTo(expected));
     }
 
     private static async Task<WorkerRig> RunningAsync()

@@ -1,6 +1,7 @@
 using Orchestrator.Client.Convergence;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -103,7 +104,7 @@ internal sealed class ReleasedTextTests
     public void An_update_status(string released, UpdateReason reason, string wait = "")
     {
         var old = new UpdateStatus { Message = released };
-        Assert.That((old.StoredReason, old.Reason, LegacyMessages.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
+        Assert.That((old.StoredReason, old.Reason, StoredMessages.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
         Assert.That(old.WithMessage(Reworded, reason).Reason, Is.EqualTo(reason));
     }
 
@@ -122,7 +123,7 @@ internal sealed class ReleasedTextTests
     public void Unapplied_uploads()
     {
         const string notice = "the uploaded files were not applied to /data, because a task has written data there";
-        Assert.That(LegacyMessages.HasUnappliedUploads(new() { Notice = notice }), Is.True);
+        Assert.That(StoredMessages.HasUnappliedUploads(new() { Notice = notice }), Is.True);
     }
 
     private static ServiceTask TaskWith(TaskStatus status) => new() { Id = new TaskId("t"), ServiceId = new ServiceId("s"), Status = status };

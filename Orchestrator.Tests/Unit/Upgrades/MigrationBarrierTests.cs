@@ -39,8 +39,8 @@ internal sealed class MigrationBarrierTests
         await manager.UntilAsync(state => state.Task(task.Id)!.Status.State == TaskState.Running, ct);
     }
 
-    [TestCase("19 9 0", "upgrade the managers first: manager host2 (node host2) runs a version of swarmnet before 0.6")]
-    [TestCase("19 18 9", "upgrade the managers first: managers host2 (node host2), host3 (node host3) run a version")]
+    [TestCase("19 9 0", "upgrade the managers first: manager host2 (node host2) runs an older version of swarmnet")]
+    [TestCase("19 18 9", "upgrade the managers first: managers host2 (node host2), host3 (node host3) run an older version")]
     [TestCase("19 19 0", "the state is migrated once all managers are upgraded, but manager host3 (node host3) cannot be reached")]
     [TestCase("19 19 19", null)]
     public void The_managers_that_hold_the_migration_back_are_named(string formats, string? expected)
@@ -54,6 +54,8 @@ internal sealed class MigrationBarrierTests
         });
         var group = FakeGroup.Of("host1", members);
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), expected is null ? Is.Null : Does.StartWith(expected));
+        Assert.That(
+            UpgradeProblems.Of(store.Current, group).Select(problem => problem.Id), Is.EqualTo(expected is null ? [] : (string[])["outdated/cluster"]));
         store.Apply(2, new Transaction());
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), Is.Null);
     }

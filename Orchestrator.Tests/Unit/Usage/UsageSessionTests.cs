@@ -17,7 +17,7 @@ internal sealed class UsageSessionTests
         var manager = await rig.AddManagerAsync();
         rig.Start(manager.Address);
         var session = await manager.SessionAsync();
-        Assert.That((await session.HearAsync<AgentHello>()).Description.Capabilities.HasFlag(AgentCapabilities.UsageReports));
+        await session.HearAsync<AgentHello>();
         await session.SendAsync(Assignments.Complete(1, Assignments.Of()));
         Assert.That(await session.HearAsync<AgentMessage>(next => next is UsageReport or AgentStatusReport),
             Is.InstanceOf<AgentStatusReport>());

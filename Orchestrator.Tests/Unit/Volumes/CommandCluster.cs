@@ -38,8 +38,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     /// <summary>Selects the transactions that exceed one log entry.</summary>
     public Func<Transaction, bool> IsTooLarge { get; set; } = _ => false;
 
-    public static Task<CommandCluster> StartAsync(int level = Transaction.CurrentFormat) =>
-        StartAsync(new VolumeCluster(level));
+    public static Task<CommandCluster> StartAsync() => StartAsync(new VolumeCluster());
 
     public static async Task<CommandCluster> StartAsync(VolumeCluster cluster)
     {

@@ -1,11 +1,13 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Serialization;
-using Orchestrator.Executable.Composition;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
 internal static class OlderState
 {
+    public const int OfVersion02 = 9, OfVersion03 = 16;
+
     /// <summary>The migration that the state would get if it had been stored in this format.</summary>
     public static Transaction MigrationFrom(int format, StateSnapshot state, DateTimeOffset now)
     {

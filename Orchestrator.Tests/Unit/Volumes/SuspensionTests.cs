@@ -102,7 +102,7 @@ internal sealed class SuspensionTests
             Table = Table.BackupRuns, Operation = "run", Reason = "being backed up", StopsTasks = true,
             MaxDowntime = TimeSpan.FromSeconds(45),
         };
-        var stops = Suspensions.StopMountingTasks(cluster.State, [copy], hold, StopPermit.Unconditional(cluster.State, StopCause.VolumeCutover, cluster.Plane.Now), cluster.Plane.Now);
+        var stops = Suspensions.StopMountingTasks(cluster.State, [copy], hold, StopPermit.Unconditional(StopCause.VolumeCutover, cluster.Plane.Now), cluster.Plane.Now);
         cluster.Plane.Apply([Change.Update(copy with { Lock = hold }), .. stops]);
         return cluster;
     }

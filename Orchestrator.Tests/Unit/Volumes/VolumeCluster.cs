@@ -3,6 +3,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -10,10 +11,9 @@ namespace Orchestrator.Tests.Unit.Volumes;
 /// <summary>The pure control plane with nodes a, b and c, whose engines create the volumes of their tasks.</summary>
 internal sealed class VolumeCluster
 {
-    public VolumeCluster(int level = Transaction.CurrentFormat)
+    public VolumeCluster()
     {
         Plane.AddCluster();
-        Plane.Propose(new Transaction { Format = level });
         foreach (var name in new[] { "a", "b", "c" })
             Plane.AddNode(name, node => node with
             {
@@ -104,7 +104,7 @@ internal sealed class VolumeCluster
     public void Upgrade()
     {
         ForgetVolumes();
-        Assert.That(Plane.Propose(OlderState.MigrationFrom(Formats.Secrets, State, Plane.Now)).Rejection, Is.Null);
+        Assert.That(Plane.Propose(OlderState.MigrationFrom(OlderState.OfVersion02, State, Plane.Now)).Rejection, Is.Null);
     }
 
     public void Write(string volume, Func<VolumeWrites, IEnumerable<Change>> decide)

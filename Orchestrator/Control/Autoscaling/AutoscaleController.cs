@@ -46,14 +46,14 @@ public sealed class AutoscaleController : IController
             ? keys.Select(key => key.Key)
             : state.Services.Keys.Concat(state.All(StoredKinds.Autoscalers).Keys);
         return changed.Where(key => _tracked.ContainsKey(key) || state.AutoscalerOf(new(key)) is not null
-            || (state.Service(new(key)) is { } service && state.PolicyOf(service) is not null));
+            || (state.Service(new(key)) is { } service && AutoscaleOptions.Of(service.Spec) is not null));
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         var (state, now) = (context.State, context.Now);
         var (service, record) = (state.Service(new(key)), state.AutoscalerOf(new(key)));
-        if (service is null || state.PolicyOf(service) is not { } policy)
+        if (service is null || AutoscaleOptions.Of(service.Spec) is not { } policy)
         {
             _tracked.Remove(key);
             Change[] conditions = service is null ? [] : [Change.Precondition(service)];

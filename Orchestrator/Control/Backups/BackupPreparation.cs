@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Backups;
 
@@ -18,7 +19,7 @@ internal sealed class BackupPreparation(
     private bool IsReplicatedDatabase => first.Replica is not null;
 
     public static string ReplacedWarning(BackupRun run) => RunGroups.ErrorOf(run,
-        $"{LegacyMessages.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
+        $"{StoredMessages.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
         + "or accept the current data with swarmnet volume backup --accept "
         + BackupCatalog.Arguments(run.Namespace, run.Volume));
 

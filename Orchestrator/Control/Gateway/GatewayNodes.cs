@@ -8,10 +8,6 @@ public static class GatewayNodes
     public static bool Includes(this GatewayPlacement gateway, Node node) =>
         gateway.Constraints.All(text => ParsedConstraints.Parse(text)?.Matches(node) == true);
 
-    /// <summary>Agents before version 0.4 ignore the placement, and would always bind ports 80 and 443.</summary>
-    public static bool IsSupportedBy(this GatewayPlacement gateway, Node node) =>
-        gateway.IsDefault || node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
-
     /// <summary>Whether a task or container publishes the TCP port. The gateway does not take such a port.</summary>
     public static bool IsPublished(StateSnapshot state, Node node, uint port) =>
         !state.AllNamespaces.AllocatedOn(node.Id).IsFree(new HostPort(PortProtocol.Tcp, port));

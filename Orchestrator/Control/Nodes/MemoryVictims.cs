@@ -2,6 +2,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Nodes;
 
@@ -46,7 +47,7 @@ internal static class MemoryVictims
         var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
         var permit = StopPermit.Request(budgets, [worst.Task], StopCause.MemoryPressure, out _); // null if over budget
         return permit?.Evict(worst.Task,
-            $"{LegacyMessages.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
+            $"{StoredMessages.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
     }
 

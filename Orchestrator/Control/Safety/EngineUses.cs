@@ -45,7 +45,7 @@ public static class EngineUses
     {
         if (service.Spec.Mode.IsJob)
             return ServiceOptions.Schedule.Of(service.Spec).Length > 0;
-        var mayAutoscaleToZero = state.PolicyOf(service)?.Clamp(0) == 0;
+        var mayAutoscaleToZero = AutoscaleOptions.Of(service.Spec)?.Clamp(0) == 0;
         return mayAutoscaleToZero || InUse.IsScaledToZero(state, service) || WaitsForNode(state, service);
     }
 

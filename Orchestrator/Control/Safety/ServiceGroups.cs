@@ -67,7 +67,7 @@ public static class ServiceGroups
         parallelism > 0 || DeclaredBy(service.Spec) is not null;
 
     public static bool HasOneReplica(StateSnapshot state, Service service) =>
-        service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 1 } && state.PolicyOf(service) is null;
+        service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 1 } && AutoscaleOptions.Of(service.Spec) is null;
 
     /// <summary>A disruption budget defines the service's peers itself.</summary>
     private static DefaultGroup? DefaultOf(StateSnapshot state, Service service)

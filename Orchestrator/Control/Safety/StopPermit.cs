@@ -23,7 +23,7 @@ public sealed class StopPermit
         return waiting is null ? new(cause, budgets.Now) : null;
     }
 
-    public static StopPermit Unconditional(StateSnapshot state, StopCause cause, DateTimeOffset now)
+    public static StopPermit Unconditional(StopCause cause, DateTimeOffset now)
     {
         Invariant.Require(!StopRules.Of(cause).MayWait, $"a stop for {cause} passes the availability gate");
         return new(cause, now);

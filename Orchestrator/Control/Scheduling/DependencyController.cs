@@ -25,7 +25,7 @@ public sealed class DependencyController : IController
     {
         var state = context.State;
         var shared = state.Tasks.GetValueOrDefault(key);
-        var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
+        var permit = StopPermit.Unconditional(StopCause.OwnerStopped, context.Now);
         var evictions = state.DependentTasksOf(new TaskId(key)).Values
             .Where(dependent => SharedTasks.IsActive(dependent) && !SharedTasks.IsUsableBy(state, shared, dependent))
             .Where(dependent => !ServesDuringStop(state, dependent, shared))

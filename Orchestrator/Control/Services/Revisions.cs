@@ -5,6 +5,7 @@ using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Services;
 
@@ -16,7 +17,7 @@ public static class Revisions
 {
     public const string InProgress = "update in progress";
 
-    public const string RollbackRequested = LegacyMessages.RollbackRequested;
+    public const string RollbackRequested = StoredMessages.RollbackRequested;
 
     private const int MinKeptRevisions = 10;
 

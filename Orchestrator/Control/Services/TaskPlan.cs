@@ -224,7 +224,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private StopPermit? RequestStopPermit(ServiceTask[] tasks, StopCause cause, DisruptionCheck? budgets = null)
     {
         if (!StopRules.Of(cause).MayWait)
-            return StopPermit.Unconditional(State, cause, Now);
+            return StopPermit.Unconditional(cause, Now);
         budgets ??= _budgets ??= NewBudgetCheck();
         var permit = StopPermit.Request(budgets, tasks, cause, out _);
         if (permit is null

@@ -9,7 +9,7 @@ public static class FinishedServices
 {
     public static bool Includes(StateSnapshot state, Service service) =>
         ServiceOptions.Run.Of(service.Spec) == RunPolicy.IfFinished && !service.Spec.Mode.IsJob
-        && OneShotHistory.MayBeKept(state, service.Spec) && !OneShots.DependentsOf(state, service).Any();
+        && OneShotHistory.MayBeKept(service.Spec) && !OneShots.DependentsOf(state, service).Any();
 
     /// <summary>A replica has ended and is not restarted, or a release has skipped the service.</summary>
     public static bool HasEnded(StateSnapshot state, Service service) =>

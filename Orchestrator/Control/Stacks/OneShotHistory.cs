@@ -29,10 +29,10 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     public ImmutableArray<OneShotRun> Started => Runs.RemoveAll(run => !HasStarted(run));
 
     /// <summary>Whether the service is a one-shot with records. A Helm hook follows Helm's rules instead.</summary>
-    public static bool IsKept(StateSnapshot state, Service service) => MayBeKept(state, service.Spec)
+    public static bool IsKept(StateSnapshot state, Service service) => MayBeKept(service.Spec)
         && (service.IsHeld || OneShots.IsDeclared(service.Spec) || OneShots.DependentsOf(state, service).Any());
 
-    public static bool MayBeKept(StateSnapshot state, ServiceSpec spec) =>
+    public static bool MayBeKept(ServiceSpec spec) =>
         OneShots.RunsToCompletion(spec) && !ServiceOptions.Schedule.IsSet(spec)
         && !spec.Labels.ContainsKey(WorkloadLabels.Hook);
 

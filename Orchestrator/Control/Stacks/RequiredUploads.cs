@@ -1,4 +1,5 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -23,7 +24,7 @@ public static class RequiredUploads
             where revision.Deployment!.UploadServices.Contains(rollout.Service.Spec.Name)
             from task in rollout.UpToDateTasks
             where Restarts.DesiredOf(state, task) == TaskState.Running
-                && (task.Status.HasUnappliedUploads || LegacyMessages.HasUnappliedUploads(task.Status))
+                && (task.Status.HasUnappliedUploads || StoredMessages.HasUnappliedUploads(task.Status))
             select $"{rollout.Service.Spec.Name}: {task.Status.Notice}").Distinct());
         var summary = UploadNames.Missing(isRollback: revision.RollbackTo is not null);
         return notices.Length == 0

@@ -3,15 +3,11 @@ namespace Orchestrator.Control.Store;
 /// <summary>The effective replica count. The spec of an autoscaled service holds only its initial count.</summary>
 public static class AutoscaledReplicas
 {
-    /// <summary>Null unless the service is autoscaled.</summary>
-    public static AutoscalePolicy? PolicyOf(this StateSnapshot state, Service service) =>
-        state.Format < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
-
     /// <summary>Null until the autoscaler has something to record.</summary>
     public static AutoscaleRecord? AutoscalerOf(this StateSnapshot state, ServiceId service) =>
         state.All(StoredKinds.Autoscalers).GetValueOrDefault(service.Value);
 
-    public static ulong ReplicasOf(this StateSnapshot state, Service service) => state.PolicyOf(service) is { } policy
+    public static ulong ReplicasOf(this StateSnapshot state, Service service) => AutoscaleOptions.Of(service.Spec) is { } policy
         ? policy.Clamp((ulong?)state.AutoscalerOf(service.Id)?.Replicas ?? service.Spec.Mode.Replicas)
         : service.Spec.Mode.Replicas;
 
@@ -25,7 +21,7 @@ public static class AutoscaledReplicas
     {
         if (AutoscaleOptions.Of(spec) is not { } policy)
             return spec;
-        if (old is not null && state.PolicyOf(old) is not null)
+        if (old is not null && AutoscaleOptions.Of(old.Spec) is not null)
             return With(spec, old.Spec.Mode.Replicas);
         return With(spec, policy.Clamp((isRollback ? old!.Spec : spec).Mode.Replicas));
     }

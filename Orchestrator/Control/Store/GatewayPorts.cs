@@ -54,7 +54,7 @@ public static class GatewayPorts
     private static bool IsDynamic(PortConfig port, ImmutableArray<PortConfig> specified) =>
         specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);
 
-    /// <summary>80 and 443 count only if the spec has them, so that the result agrees with version 0.3.</summary>
+    /// <summary>80 and 443 count only if the spec has them, so that a stored log replays unchanged.</summary>
     private static bool IsDefaultPort(PortConfig port) => GatewayPlacement.Default.Uses(port.Protocol, port.Published);
 
     private static string PrefixOf(PortConfig port) =>

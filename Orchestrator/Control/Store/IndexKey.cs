@@ -42,9 +42,6 @@ public static class IndexKey
     /// <inheritdoc cref="OnSharedService"/>
     public static string OnDependency(string ns, string nameOrId) => $"awaited/{ns}/{nameOrId.ToLowerInvariant()}/";
 
-    /// <summary>The prefix for the services on this network that probe which of their tasks is the primary.</summary>
-    public static string OnPrimaries(NetworkId network) => $"primary/{network.Value}/";
-
     /// <summary>Maps the digest of a certificate or token to its user.</summary>
     public static string Credential(string digest) => $"credential/{digest}";
 
@@ -95,7 +92,6 @@ public static class IndexKey
     [
         .. IndexedKinds.SelectMany(kind => OfReferences(service.Spec, kind, service.Key)),
         .. OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)),
-        .. service.PrimaryAddresses.Select(address => OnPrimaries(address.Network) + service.Key),
         .. service.IngressPorts.Select(Port),
         .. RouteIndex.IndexKeysOf(service),
         .. RouteIndexKeys.Of(service),

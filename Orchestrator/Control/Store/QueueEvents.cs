@@ -1,3 +1,5 @@
+using Orchestrator.Core.StoredData;
+
 namespace Orchestrator.Control.Store;
 
 /// <summary>The events of fair-share scheduling queues. A "hold" event reports that a node's capacity is reserved for

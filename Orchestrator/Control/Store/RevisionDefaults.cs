@@ -1,4 +1,4 @@
-using Orchestrator.Core.Guesses;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Store;
 
@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Store;
 public static class RevisionDefaults
 {
     public static ResolvedDefaults Of(ServiceRevision revision) =>
-        revision.StoredDefaults ?? Version05Defaults.Of(revision.Spec);
+        revision.StoredDefaults ?? UnstoredDefaults.Of(revision.Spec);
 
     /// <param name="service">must be stored</param>
     public static ResolvedDefaults DefaultsOf(this StateSnapshot state, Service service) =>

@@ -25,7 +25,7 @@ internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, ISt
 /// conflicts. The API checks for conflicts first, to give a good error message. The Raft state machine checks again, so
 /// that only one of two concurrent writes succeeds.</summary>
 /// <param name="index">the store's secondary index, with keys like <c>route/example.com/www/PATH#SERVICE</c>. It
-/// allows duplicate routes, because versions before 0.3 stored them unchecked, and such a state must still load</param>
+/// allows duplicate routes, because older state may contain them, and must still load</param>
 /// <param name="findObject">looks up an object by table and key, in any namespace</param>
 public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, IStoreObject?> findObject)
 {

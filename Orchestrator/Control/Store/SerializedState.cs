@@ -13,13 +13,13 @@ public sealed record SerializedState
 
     [Key(1)] public ImmutableArray<IStoreObject> Objects { get; init; } = [];
 
-    /// <summary>Null while the snapshot could be sent to a manager of version 0.1, which stores no events.</summary>
+    /// <summary>Null in the oldest snapshots.</summary>
     [Key(2)] public SerializedEvents? Events { get; init; }
 
     public static SerializedState Of(StateSnapshot state) => new()
     {
         Format = state.Format,
-        Events = state.Format >= Formats.Events ? state.Events.ToSerialized() : null,
+        Events = state.Events.ToSerialized(),
         Objects = [.. StoredKinds.All.SelectMany(kind => kind.Objects(state))],
     };
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Orchestrator.Core.Primitives.Collections;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Store;
 

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Primitives.Collections;
+using Orchestrator.Core.StoredData;
 using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.Core.Model.ServiceTask>;
 
 namespace Orchestrator.Control.Store;

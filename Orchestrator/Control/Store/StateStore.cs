@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Store;
 

@@ -1,3 +1,5 @@
+using Orchestrator.Core.StoredData;
+
 namespace Orchestrator.Control.Store;
 
 /// <summary>Appends a transaction's events to the event log. Each resource type has its own rules. Pure.</summary>

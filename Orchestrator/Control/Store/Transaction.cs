@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Control.Store;
@@ -7,7 +8,7 @@ namespace Orchestrator.Control.Store;
 [MessagePackObject]
 public sealed record Transaction
 {
-    public const int CurrentFormat = StoredKinds.CurrentFormat;
+    public const int CurrentFormat = Formats.Current;
 
     /// <summary>
     /// A format that can represent the changes. Applying the transaction raises the state's format to it. A state

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.StoredData;
 

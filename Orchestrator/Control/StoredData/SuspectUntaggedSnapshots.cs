@@ -1,4 +1,5 @@
 using Orchestrator.Control.Backups;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.StoredData;
 
@@ -24,7 +25,7 @@ internal sealed class SuspectUntaggedSnapshots(
 
     /// <summary>1. The backup that took the snapshot warned that the volume had been replaced.</summary>
     private bool HasReplacementWarning(ResticSnapshot snapshot) => succeededRuns.Any(run =>
-        !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && LegacyMessages.FoundReplacedVolume(run));
+        !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && StoredMessages.FoundReplacedVolume(run));
 
     /// <summary>2. Some backup has warned, and the tasks still mount the copy that replaced the good data. All
     /// snapshots of that copy are then suspect, including those whose runs and warnings have been pruned.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Control.Services;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Traffic;
 
@@ -47,7 +48,7 @@ public static class CanaryAnalysis
         {
             case CanaryStep.Promote:
                 return SetStatus(Revisions.Promoted(status)
-                    .WithMessage(LegacyMessages.CanaryPromoted + text, UpdateReason.CanaryPromoted));
+                    .WithMessage(StoredMessages.CanaryPromoted + text, UpdateReason.CanaryPromoted));
             case CanaryStep.RollBack when
                 Revisions.RollBack(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } rollback:
                 return rollback;
@@ -56,10 +57,10 @@ public static class CanaryAnalysis
                     + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}");
                 return SetStatus(paused with { State = UpdateState.Paused, HasFailed = true });
             default:
-                var waiting = status.WithMessage(LegacyMessages.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
+                var waiting = status.WithMessage(StoredMessages.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
                 // A new reason is written at once, and new request counts only after an interval. If the reason is
                 // not stored, as in older records, it is read from the message.
-                var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : LegacyMessages.WaitOf(status);
+                var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : StoredMessages.WaitOf(status);
                 var needsWrite = reason != lastWait
                     || (waiting.Message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
                 return needsWrite ? SetStatus(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];

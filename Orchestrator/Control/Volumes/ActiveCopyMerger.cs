@@ -91,7 +91,7 @@ internal sealed class ActiveCopyMerger(
 
     private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)
     {
-        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
+        var permit = StopPermit.Unconditional(StopCause.OutdatedCopy, now);
         foreach (var task in tasks.Where(task => task.IsDesiredToRun()))
             evictions.TryAdd(
                 task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));

@@ -57,7 +57,7 @@ public static class DumpLoads
         // Without these version checks, two loads that finish concurrently would both leave a shared task isolated.
         foreach (var other in others)
             yield return Change.Precondition(other);
-        var ignoringBudgets = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
+        var ignoringBudgets = StopPermit.Unconditional(StopCause.VolumeCutover, now);
         var isolated = loaded.SelectMany(copy => IsolatedUsersOf(state, copy)).DistinctBy(task => task.Id);
         foreach (var task in isolated.Where(task => !waiting.Contains(task.Id)))
             yield return Change.Update(HasUnpublishedHostPorts(state, task) // only a new task can publish them
@@ -68,7 +68,7 @@ public static class DumpLoads
     /// <summary>After a failed load, the tasks must start again on the earlier copies.</summary>
     internal static IEnumerable<Change> EvictIsolated(StateSnapshot state, Volume[] copies, DateTimeOffset now)
     {
-        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
+        var permit = StopPermit.Unconditional(StopCause.OutdatedCopy, now);
         var evicted =
             from copy in copies
             from task in IsolatedUsersOf(state, copy)

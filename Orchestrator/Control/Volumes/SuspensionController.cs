@@ -47,7 +47,7 @@ public sealed class SuspensionController : IController
         var volumesLeft = Suspensions.CopiesOf(state, task);
         // The task cannot resume if one of its volumes was replaced or removed, or if its node was removed.
         if (volumesLeft.Length < suspension.Volumes.Length || node is null)
-            return StopPermit.Unconditional(state, StopCause.VolumeCutover, now).Evict(task, suspension.Reason);
+            return StopPermit.Unconditional(StopCause.VolumeCutover, now).Evict(task, suspension.Reason);
         var locks = volumesLeft.Select(copy => copy.Lock).OfType<VolumeLock>().Where(item => item.StopsTasks).ToArray();
         if (locks.Length > 0)
             return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);

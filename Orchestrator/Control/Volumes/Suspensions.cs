@@ -37,7 +37,7 @@ public static class Suspensions
     public static ImmutableArray<Change> EvictMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
-        var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
+        var permit = StopPermit.Unconditional(StopCause.VolumeCutover, now);
         var evicted =
             from copy in copies
             where copy.Lock is { StopsTasks: true }

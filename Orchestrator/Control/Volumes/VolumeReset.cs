@@ -107,7 +107,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
     private IEnumerable<Change> Evictions(Volume[] copies)
     {
         var users = copies.SelectMany(_users.UsersOf).Where(task => task.Status.State.HoldsResources()).ToList();
-        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now); // ignores disruption budgets
+        var permit = StopPermit.Unconditional(StopCause.OutdatedCopy, now); // ignores disruption budgets
         var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
             .OfType<Node>().Where(node => node.IsDown);
         return users.Select(task => Change.Update(permit.Evict(task, $"volume {_displayName} was reset")))

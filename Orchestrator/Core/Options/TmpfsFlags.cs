@@ -26,7 +26,4 @@ public static class TmpfsFlags
 
     /// <summary>The engine sets these flags on every tmpfs.</summary>
     public static bool IsDefault(string flag) => flag is "noexec" or "nosuid" or "nodev";
-
-    public static bool AreUsedBy(TaskTemplate template) =>
-        template.HasMounts() && template.AllMounts().Any(mount => mount.Tmpfs?.Flags is not null);
 }

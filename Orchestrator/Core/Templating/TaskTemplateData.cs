@@ -44,10 +44,6 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
 
     public object Root => new FieldGroup("", 0);
 
-    /// <summary>Agents without <see cref="AgentCapabilities.Pods"/> do not know this field.</summary>
-    public static bool IsPodField(TemplateNode node) =>
-        node is FieldNode { Path: ["Task", "Ordinal" or "IP"] or ["Node", "IP"] or ["Service", "Namespace"] };
-
     /// <param name="isFile">the template is a secret or config, which has more functions</param>
     /// <exception cref="TemplateException">the field or function is unknown, or the arguments do not fit</exception>
     public static void Check(TemplateNode node, bool isFile)

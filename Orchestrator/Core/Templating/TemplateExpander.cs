@@ -38,17 +38,6 @@ public static class TemplateExpander
     public static ContainerSpec Expand(ContainerSpec spec, TemplateContext context) =>
         ContainerTemplates.Map(spec, text => Expand(text, context));
 
-    /// <summary>Whether a template field requires <see cref="AgentCapabilities.Pods"/> and their log format.</summary>
-    public static bool HasPodFields(ContainerSpec spec) =>
-        ContainerTemplates.MayHaveAny(spec) && Any(spec, HasPodFields);
-
-    private static bool Any(ContainerSpec spec, Func<string, bool> matches)
-    {
-        var found = false;
-        ForEach(spec, text => found = found || (ContainerTemplates.HasAction(text) && matches(text)));
-        return found;
-    }
-
     private static void ForEach(ContainerSpec spec, Action<string> visit) => ContainerTemplates.Map(spec, text =>
     {
         visit(text);
@@ -67,23 +56,6 @@ public static class TemplateExpander
             return e.Message;
         }
     }
-
-    public static bool HasPodFields(string text)
-    {
-        var found = false;
-        try
-        {
-            TemplateParser.Parse(text, TemplateSyntax.Portable, node => found |= TaskTemplateData.IsPodField(node));
-            return found;
-        }
-        catch (TemplateException)
-        {
-            return false; // every node rejects the task, or the text is extended and needs a later version
-        }
-    }
-
-    /// <summary>Whether a secret or config requires <see cref="AgentCapabilities.ExtendedTemplates"/>.</summary>
-    public static bool IsExtendedFile(string text) => !IsPortableFile(text) && Validate(text, isFile: true) is null;
 
     private static bool IsPortableFile(string text) => ErrorOf(() => ParsePortable(text, isFile: true)) is null;
 

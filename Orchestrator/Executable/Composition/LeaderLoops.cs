@@ -10,6 +10,7 @@ using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Logging;
 using Orchestrator.Executable.DaemonHost;

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Recovery;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;

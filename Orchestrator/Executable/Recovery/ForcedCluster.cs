@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Logging;
-using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;

@@ -106,14 +106,6 @@ public sealed class ApiContext : IDisposable
     internal ManagerContext RequireManager(HttpContext http) =>
         ManagerFor(http) ?? throw NodeRoleErrors.NotManager(Node.Status);
 
-    /// <summary>For a route that needs a log format: see <see cref="ClusterFormat.Require"/>.</summary>
-    internal ManagerContext RequireManager(HttpContext http, int format, string feature)
-    {
-        var manager = RequireManager(http);
-        ClusterFormat.Require(manager, format, feature);
-        return manager;
-    }
-
     /// <summary>Runs a streaming response, and aborts the connection if this node stops being a manager. After a clean
     /// end, the client would not retry on another manager.</summary>
     /// <exception cref="ApiException">this node is not an active manager</exception>

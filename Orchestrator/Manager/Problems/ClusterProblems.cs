@@ -1,4 +1,5 @@
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Problems;
 
@@ -15,6 +16,7 @@ internal static class ClusterProblems
             RouteProblems.Of(state, now), ImageProblems.Of(state), CredentialProblems.Of(state, now),
             CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now), TrafficProblems.Of(state),
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
+            UpgradeProblems.Of(state, group),
         ];
         var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();
         return [.. InOrder(ProblemCauses.Link(state, problems))];

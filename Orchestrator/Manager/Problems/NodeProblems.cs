@@ -76,11 +76,6 @@ internal static class NodeProblems
             yield return Problem.Of(ProblemKind.Engine, node, new(Severity.Warn, "engine",
                 $"node {name} cannot run tasks", error, "on that host, run systemctl restart docker"))
                 with { IsCritical = true };
-        if (node.IsOutdated)
-            yield return Problem.Of(ProblemKind.Outdated, node, new(Severity.Warn, "nodes",
-                $"node {name} runs swarmnet {node.Description.DaemonVersion}, which is outdated",
-                "its tasks keep running, but it gets no new ones: a task that fails or is updated cannot start there",
-                "install this version of swarmnet on that host, and run systemctl restart swarmnet"));
         if (DiskProblem(node) is { } disk)
             yield return disk;
         if (MemoryDiagnosis.Of($"node {name}", MemoryPressure.Of(node)) is { } pressure)

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions.Volumes;
 
 namespace Orchestrator.Manager.Sessions;
@@ -32,20 +33,20 @@ internal static class NodeChanges
         if (!node.IsReady)
             return null;
         return hasClosed
-            ? WithState(node, NodeState.Unknown, LegacyMessages.NodeWithoutDaemon, NodeConditions.NoDaemon, now)
+            ? WithState(node, NodeState.Unknown, StoredMessages.NodeWithoutDaemon, NodeConditions.NoDaemon, now)
             : WithState(node, NodeState.Unknown, "missed heartbeats", NodeConditions.None, now);
     }
 
     /// <summary>The node's heartbeat timeout has expired.</summary>
     /// <param name="hasClosed">the node's host closed the session</param>
     public static Node? Lost(Node node, bool hasClosed, DateTimeOffset now) => hasClosed || node.Status.HasNoDaemon
-        ? Down(node, $"{HeartbeatFailure}; {LegacyMessages.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
+        ? Down(node, $"{HeartbeatFailure}; {StoredMessages.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
         : Down(node, HeartbeatFailure, now);
 
     /// <summary>The node stopped its tasks and left. It counts as fenced, so at-most-once tasks can move.</summary>
     public static Node? Left(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
-        var left = Down(node, LegacyMessages.NodeLeft, now, NodeConditions.Left);
+        var left = Down(node, StoredMessages.NodeLeft, now, NodeConditions.Left);
         return hasExclusiveTasks && left is not null ? left with { Status = left.Status.AsFenced() } : left;
     }
 

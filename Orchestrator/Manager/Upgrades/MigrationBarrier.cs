@@ -18,29 +18,7 @@ internal static class MigrationBarrier
                 return;
     }
 
-    /// <summary>Names the managers that hold the migration back, and the way forward.</summary>
-    /// <returns>null if the barrier is open, or the leader is about to migrate</returns>
-    public static string? DescribeWait(GroupStatus group, StateSnapshot state)
-    {
-        if (IsOpen(state))
-            return null;
-        var older = group.Members.Where(member => member.Format is > 0 and < UpgradeGate.OldestWritableFormat).ToList();
-        var unknown = group.Members.Where(member => member.Format == 0 || !member.IsReachable).Except(older).ToList();
-        if (older.Count > 0)
-            return $"upgrade the managers first: {NamesOf(older, state)} {(older.Count == 1 ? "runs" : "run")} a "
-                + $"version of swarmnet before {UpgradeGate.PreviousRelease}";
-        return unknown.Count == 0
-            ? null
-            : $"the state is migrated once all managers are upgraded, but {NamesOf(unknown, state)} cannot be reached: "
-                + "start each manager with this version. If one is lost for good, stop all managers but one, and run "
-                + "swarmnet init --force-new-cluster there";
-    }
-
-    /// <summary><c>manager host2 (node ID)</c></summary>
-    private static string NamesOf(List<GroupMember> members, StateSnapshot state) =>
-        (members.Count == 1 ? "manager " : "managers ")
-        + string.Join(", ", members.Select(member => NameOf(member.Node, state)).Order(StringComparer.Ordinal));
-
-    private static string NameOf(NodeId id, StateSnapshot state) =>
-        state.Node(id)?.Description.Hostname is { Length: > 0 } host ? $"{host} (node {id})" : $"node {id}";
+    /// <inheritdoc cref="FormatWait.Describe"/>
+    public static string? DescribeWait(GroupStatus group, StateSnapshot state) =>
+        FormatWait.Describe(group, state, UpgradeGate.OldestWritableFormat);
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -25,7 +26,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return null;
         // An error takes the task out of the load balancer at once.
         if (Duration < Grace || hasLiveSidecar)
-            return status.IsServing ? status.WithError(LegacyMessages.EngineOutage) with { Timestamp = now } : null;
+            return status.IsServing ? status.WithError(StoredMessages.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var isStartInFlight = !hasRun && !IsStopped && status.State == TaskState.Starting;
         // A hung engine may still start the task after it was replaced, which is unsafe if it must never run twice.
@@ -62,7 +63,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var failed = shutdown with { State = TaskState.Failed, Message = "failed" };
         return task.Unhealthy
             ? failed.WithError(TerminalStatus.UnhealthyReason(task))
-            : failed.WithError(LegacyMessages.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
+            : failed.WithError(StoredMessages.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
     }
 
     public void Apply(IEngineRuntime engine, RunnerTable runners, DateTimeOffset now)

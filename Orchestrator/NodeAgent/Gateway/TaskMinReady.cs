@@ -1,3 +1,4 @@
+using Orchestrator.Core.StoredData;
 using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Gateway;
@@ -36,7 +37,7 @@ internal static class TaskMinReady
         return status with
         {
             State = TaskState.Starting, Timestamp = periodStart,
-            Message = LegacyMessages.NodeMinReadyWait, StoredMinReady = MinReadyKind.Node,
+            Message = StoredMessages.NodeMinReadyWait, StoredMinReady = MinReadyKind.Node,
         };
     }
 

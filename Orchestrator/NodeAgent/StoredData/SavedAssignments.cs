@@ -1,4 +1,4 @@
-using Orchestrator.Core.Guesses;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.NodeAgent.StoredData;
 
@@ -8,5 +8,5 @@ internal static class SavedAssignments
 {
     /// <summary>For an assignment without <see cref="Assignment.Claims"/>.</summary>
     public static ImmutableArray<WriterClaim> DefaultClaimsOf(ContainerSpec container) =>
-        Version05Defaults.Of(new() { Name = "", Template = new() { Container = container } }).Claims;
+        UnstoredDefaults.Of(new() { Name = "", Template = new() { Container = container } }).Claims;
 }

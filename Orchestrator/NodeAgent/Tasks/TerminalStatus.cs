@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Core.StoredData;
 using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
@@ -78,7 +79,7 @@ internal static class TerminalStatus
         Status(TaskState.Failed, "failed", ended, now);
 
     private static string TextOf(TaskErrorKind interruption) =>
-        interruption == TaskErrorKind.HostEvent ? LegacyMessages.HostShutdown : LegacyMessages.EngineShutdown;
+        interruption == TaskErrorKind.HostEvent ? StoredMessages.HostShutdown : StoredMessages.EngineShutdown;
 
     private static string CodeOf(ContainerObservation ended) =>
         ended.ExitCode?.ToString(CultureInfo.InvariantCulture) ?? "unknown";

@@ -39,7 +39,7 @@ public sealed class AutoscaleSimulationTests
         {
             foreach (var service in after.Services.Values)
             {
-                if (before.Service(service.Id) is not { } old || before.PolicyOf(old) is null || after.PolicyOf(service) is not { } policy)
+                if (before.Service(service.Id) is not { } old || AutoscaleOptions.Of(old.Spec) is null || AutoscaleOptions.Of(service.Spec) is not { } policy)
                     continue;
                 var (from, to) = (before.ReplicasOf(old), after.ReplicasOf(service));
                 if (from == to)
@@ -53,7 +53,7 @@ public sealed class AutoscaleSimulationTests
             }
         });
         cluster.Goals.Add(() => cluster.Rules.State is var state && state.Services.Values.FirstOrDefault(service =>
-            state.PolicyOf(service) is { } policy && state.ReplicasOf(service) > (ulong)policy.Min
+            AutoscaleOptions.Of(service.Spec) is { } policy && state.ReplicasOf(service) > (ulong)policy.Min
             && state.TasksOf(service.Id).Values.Any(task => task.Status.IsServing)) is { } busy ? $"{busy.Id} is above its minimum" : null);
         Vary(cluster);
     }
@@ -73,7 +73,7 @@ public sealed class AutoscaleSimulationTests
             return;
         var service = services[random.Next(services.Length)];
         cluster.Usage.Set(service.Spec.Name, new(Cpu: random.Next(2) * random.NextDouble() * cluster.Hosts.Length));
-        if (state.PolicyOf(service) is not null && random.Next(10) > 0)
+        if (AutoscaleOptions.Of(service.Spec) is not null && random.Next(10) > 0)
             return;
         var (labels, label) = (service.Spec.Labels, AutoscaleOptions.Policy.Label);
         var spec = state.ScaledSpecOf(service) with

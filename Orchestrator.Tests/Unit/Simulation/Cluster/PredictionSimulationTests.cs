@@ -57,7 +57,7 @@ public sealed class PredictionSimulationTests
             }
         });
         cluster.Goals.Add(() => cluster.Rules.State.Services.Values
-            .Where(service => isPeriodic && cluster.Rules.State.PolicyOf(service) is not null
+            .Where(service => isPeriodic && AutoscaleOptions.Of(service.Spec) is not null
                 && cluster.Rules.State.ReplicasOf(service) != Max)
             .Select(service => $"{service.Id} has not been scaled by its forecast").FirstOrDefault());
         EnableAutoscaling(cluster);

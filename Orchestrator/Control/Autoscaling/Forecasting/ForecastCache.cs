@@ -13,7 +13,7 @@ public sealed class ForecastCache(IUsageHistory history)
 
     /// <returns>the minimum replicas for the forecast load; null until a new service or policy is refreshed</returns>
     public int? FloorAt(DateTimeOffset now, StateSnapshot state, Service service) =>
-        Read(service)?.FloorAt(now, state.PolicyOf(service)!, service.Spec, (int)state.ReplicasOf(service));
+        Read(service)?.FloorAt(now, AutoscaleOptions.Of(service.Spec)!, service.Spec, (int)state.ReplicasOf(service));
 
     public string Describe(DateTimeOffset now, Service service) =>
         Read(service)?.Describe(now) ?? "forecast not in use: not computed yet";
@@ -21,7 +21,7 @@ public sealed class ForecastCache(IUsageHistory history)
     /// <summary>Fits a forecast once per step of the history, and drops one that is no longer needed.</summary>
     public void Refresh(StateSnapshot state, ServiceId id, DateTimeOffset now)
     {
-        if (state.Service(id) is not { } service || state.PolicyOf(service) is not { Predicts: true } policy)
+        if (state.Service(id) is not { } service || AutoscaleOptions.Of(service.Spec) is not { Predicts: true } policy)
         {
             _entries.TryRemove(id, out _);
             return;

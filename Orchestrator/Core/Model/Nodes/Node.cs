@@ -1,5 +1,6 @@
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Core.Model;
@@ -111,7 +112,7 @@ public sealed record NodeDescription
     /// <summary>The part of <see cref="Resources"/> that the administrator reserves for the host itself.</summary>
     [Key(10)] public NodeResources Reserved { get; init; } = new();
 
-    /// <summary>Null if the node runs version 0.1, which does not support networks.</summary>
+    /// <summary>Null if the node does not support networks.</summary>
     [Key(11)] public NodeNetworking? Networking { get; init; }
 
     [Key(12)] public AgentCapabilities Capabilities { get; init; }
@@ -123,93 +124,24 @@ public sealed record NodeDescription
     public bool RunsContainers => Runtime == "docker";
 }
 
-/// <summary>The features that a node's agent supports or allows. Nodes may run different versions.</summary>
-/// <remarks>Version 0.1 reports none. In the order below, 0.2 has those up to <see cref="Conditions"/>, 0.3 up to
-/// <see cref="SecretDrivers"/>, 0.4 up to <see cref="RoleProbes"/>, and 0.5 up to <see cref="OneOffs"/>.</remarks>
+/// <summary>The features that a node's host supports or allows.</summary>
+/// <remarks>The bits of <see cref="VersionCapabilities.All"/> are reserved.</remarks>
 [Flags]
 public enum AgentCapabilities
 {
     None = 0,
 
-    /// <summary>Applies a service's <see cref="PullPolicy"/>; version 0.1 pulls only missing images.</summary>
-    PullPolicies = 1,
-
     /// <summary>Provides secrets and configs; otherwise tasks would start without them.</summary>
     TaskFiles = 2,
 
-    /// <summary>Expands Go templates that contain conditionals; otherwise such a task fails.</summary>
-    Conditions = 4,
-
-    /// <summary>Runs probes, and stops exclusive tasks when isolated. Released with <see cref="Conditions"/>.</summary>
-    ProbesAndFencing = Conditions,
-
     /// <summary>Verifies, reports and removes volumes.</summary>
     Volumes = 8,
-
-    NoNewPrivileges = 512,
-
-    PublishNotReady = 64,
-
-    /// <summary>Applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
-    TaskSockets = 1024,
-
-    /// <summary>Separates the volumes and networks of namespaces, and applies the whole security context.</summary>
-    MultiTenancy = 4096,
-
-    CaRotation = 2048,
 
     AllowsPrivileged = 8192,
 
     AllowsDevices = 16384,
 
     AllowsHostPid = 32768,
-
-    /// <summary>Runs the proxy for domains and the mesh, and enforces network policies.</summary>
-    Gateway = 65536,
-
-    /// <summary>Runs init containers and sidecars, and supports scratch volumes and secrets as variables.</summary>
-    Pods = 131072,
-
-    /// <summary>Provides DNS and load balancing for service name objects, which are like Kubernetes Services.</summary>
-    ServiceNames = 262144,
-
-    VolumeTransfers = 524288,
-
-    UsageReports = 1048576,
-
-    /// <summary>Its proxy queues requests for services that are scaled to zero.</summary>
-    Activation = 2097152,
-
-    Plugins = 4194304,
-
-    /// <summary>Waits for the values of secrets with a driver; else tasks would get empty files.</summary>
-    SecretDrivers = 8388608,
-
-    /// <summary>Enforces the downtime limit of a backup, and records the identity of each node-local volume.</summary>
-    DataSafety = 16777216,
-
-    /// <summary>Runs the probes that find a database's primary, and routes <c>primary.SERVICE</c> to it.</summary>
-    RoleProbes = 33554432,
-
-    /// <summary>Checks backup repositories, copies a volume to dump it, and loads a dump only once the database
-    /// accepts connections.</summary>
-    SafeRestores = 67108864,
-
-    /// <summary>Runs an idle program in the tasks of <c>exec --new</c>, instead of the service's command.</summary>
-    OneOffs = 134217728,
-
-    /// <summary>Waits for containers outside the cluster that write to a task's claimed mount.</summary>
-    WriterClaims = 536870912,
-
-    /// <summary>Applies <see cref="ServiceOptions.KeepsUnhealthy"/>; otherwise an unhealthy task is stopped.</summary>
-    KeepsUnhealthy = 1073741824,
-
-    /// <summary>Applies <see cref="TmpfsOptions.Flags"/>. Released with <see cref="KeepsUnhealthy"/>.</summary>
-    TmpfsFlags = KeepsUnhealthy,
-
-    /// <summary>Expands secrets and configs with loops and variables. Released with <see cref="KeepsUnhealthy"/>.
-    /// </summary>
-    ExtendedTemplates = KeepsUnhealthy,
 }
 
 public enum NodeState
@@ -237,10 +169,10 @@ public sealed record NodeStatus
     /// <summary>The node is down, and does not respond through the overlay network either.</summary>
     [Key(4)] public bool IsDataPathDown { get; init; }
 
-    /// <summary>Null if version 0.4 or earlier wrote or must read the status. Use <see cref="Conditions"/>.</summary>
+    /// <summary>Null in older records. Use <see cref="Conditions"/>.</summary>
     [Key(5)] public NodeConditions? StoredConditions { get; init; }
 
-    public NodeConditions Conditions => StoredConditions ?? LegacyMessages.ConditionsOf(this);
+    public NodeConditions Conditions => StoredConditions ?? StoredMessages.ConditionsOf(this);
 
     public bool HasLeft => State == NodeState.Down && Conditions.HasFlag(NodeConditions.Left);
 
@@ -250,7 +182,7 @@ public sealed record NodeStatus
 
     public NodeStatus AsFenced() => this with
     {
-        Message = Message + LegacyMessages.NodeFenced, StoredConditions = Conditions | NodeConditions.Fenced,
+        Message = Message + StoredMessages.NodeFenced, StoredConditions = Conditions | NodeConditions.Fenced,
     };
 }
 

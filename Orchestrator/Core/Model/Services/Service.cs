@@ -1,3 +1,5 @@
+using Orchestrator.Core.StoredData;
+
 namespace Orchestrator.Core.Model;
 
 /// <summary>A workload: the spec that a user wrote, and the state that the managers keep for it.</summary>
@@ -119,7 +121,7 @@ public sealed record UpdateStatus
     /// <summary>What the canary analysis waits for. Unlike the message, it changes only if the cause changes.</summary>
     [Key(9)] public string StoredWait { get; init; } = "";
 
-    public UpdateReason Reason => StoredReason == UpdateReason.None ? LegacyMessages.ReasonOf(this) : StoredReason;
+    public UpdateReason Reason => StoredReason == UpdateReason.None ? StoredMessages.ReasonOf(this) : StoredReason;
 
     public bool IsInProgress => State is UpdateState.Updating or UpdateState.RollbackStarted;
 

@@ -1,3 +1,5 @@
+using Orchestrator.Core.StoredData;
+
 namespace Orchestrator.Core.Model;
 
 /// <summary>
@@ -194,7 +196,7 @@ public sealed record Eviction
     /// <summary>Read <see cref="Cause"/> instead. Not set if graceful, or in older records.</summary>
     [Key(5)] public StopCause StoredCause { get; init; }
 
-    public StopCause Cause => StoredCause == StopCause.Unknown ? LegacyMessages.CauseOf(this) : StoredCause;
+    public StopCause Cause => StoredCause == StopCause.Unknown ? StoredMessages.CauseOf(this) : StoredCause;
 
     public bool IsRebalancing => IsGraceful && !IsDrain;
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Names;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Core.Model;
 
@@ -109,10 +110,10 @@ public sealed record TaskStatus
     }
 
     /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
-    public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? LegacyMessages.DetailsOf(this);
+    public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? StoredMessages.DetailsOf(this);
 
     public MinReadyKind MinReady =>
-        StoredMinReady == MinReadyKind.None ? LegacyMessages.MinReadyOf(this) : StoredMinReady;
+        StoredMinReady == MinReadyKind.None ? StoredMessages.MinReadyOf(this) : StoredMinReady;
 
     /// <summary>The task has run, but its node has not confirmed the end of its min-ready period. Until then, the task
     /// that it replaces keeps running as a fallback.</summary>
@@ -130,7 +131,7 @@ public sealed record TaskStatus
     /// <summary>Whether the error is that the runtime could not mount this host path, or one within it.</summary>
     public bool CannotMount(string path) => StoredDetails is { HostPath: var rejected }
         ? MountSources.Overlap(path, rejected)
-        : LegacyMessages.CannotMount(this, path);
+        : StoredMessages.CannotMount(this, path);
 
     /// <summary>Immutable arrays compare by reference, so this also treats all empty arrays as equal.</summary>
     private static bool IsSame<T>(ImmutableArray<T> first, ImmutableArray<T> other) =>

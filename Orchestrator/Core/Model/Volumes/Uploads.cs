@@ -5,11 +5,6 @@ namespace Orchestrator.Core.Model;
 /// <summary>Recognizes uploads: secrets that carry the files of a relative bind mount in a Compose file.</summary>
 public static class Uploads
 {
-    public const string Feature = "uploaded project files";
-
-    /// <summary>The agent feature flag that uploads need.</summary>
-    public const AgentCapabilities Capability = AgentCapabilities.DataSafety;
-
     public static bool IsUpload(this FileReference secret) =>
         secret.Target.StartsWith(UploadNames.Target, StringComparison.Ordinal);
 

@@ -19,7 +19,7 @@ internal static class AutoscaleRequests
     /// <param name="state">the state before the spec is stored</param>
     public static IEnumerable<string> Warnings(ServiceSpec spec, StateSnapshot state)
     {
-        var changesCount = state.ServiceNamed(spec.Name) is { } old && state.PolicyOf(old) is not null
+        var changesCount = state.ServiceNamed(spec.Name) is { } old && AutoscaleOptions.Of(old.Spec) is not null
             && state.ReplicasOf(old) != spec.Mode.Replicas;
         if (AutoscaleOptions.Of(spec) is not { } policy)
         {

@@ -14,7 +14,7 @@ internal static class AutoscalingExplanation
     public static async Task<AutoscalingDto?> ReadAsync(
         ManagerContext manager, StateSnapshot state, Service service, CancellationToken ct)
     {
-        if (state.PolicyOf(service) is not { } policy)
+        if (AutoscaleOptions.Of(service.Spec) is not { } policy)
             return null;
         var (current, query) = ((int)state.ReplicasOf(service), QueryResult.Failed(""));
         if (policy.HasQuery && current > 0)

@@ -11,7 +11,7 @@ internal static class ForecastExplanation
     /// <returns>null without <c>predict=true</c></returns>
     public static PredictionDto? Of(IUsageHistory? history, StateSnapshot state, Service service, DateTimeOffset now)
     {
-        if (history is null || state.PolicyOf(service) is not { Predicts: true } policy)
+        if (history is null || AutoscaleOptions.Of(service.Spec) is not { Predicts: true } policy)
             return null;
         var startTime = TaskStartTime.Of(state, service.Id) ?? TaskStartTime.Default;
         var forecast = ServiceForecast.Fit(history, service.Id, policy, startTime, now);

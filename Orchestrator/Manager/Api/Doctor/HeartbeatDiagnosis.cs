@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Doctor;
 /// <summary>How soon the cluster notices that a host is lost. Pure.</summary>
 internal static class HeartbeatDiagnosis
 {
-    /// <summary>Warns if the cluster still has the default heartbeat period of version 0.1.</summary>
+    /// <summary>Warns if the cluster still has the former default heartbeat period.</summary>
     public static IEnumerable<Finding> Of(Cluster? cluster)
     {
         if (cluster is null || cluster.Spec.HeartbeatPeriod != Defaults.HeartbeatPeriod

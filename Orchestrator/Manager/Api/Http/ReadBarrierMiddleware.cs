@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Upgrades;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Api.Http;
@@ -32,12 +34,8 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
             await MigrationBarrier.WaitAsync(manager.Store, deadline.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        var state = manager.Store.Current;
-        if (MigrationBarrier.IsOpen(state) || IsRead(http))
-            return;
-        var reason = MigrationBarrier.DescribeWait(manager.Group.Status, state)
-            ?? "the leader is migrating the state: try again in a moment";
-        throw ApiException.Unavailable($"nothing was changed: {reason}", ErrorCodes.UpgradeRequired);
+        if (!IsRead(http))
+            ClusterFormat.Require(manager, UpgradeGate.OldestWritableFormat);
     }
 
     private static bool UsesState(HttpContext http) =>

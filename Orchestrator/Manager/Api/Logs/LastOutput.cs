@@ -23,7 +23,7 @@ internal static class LastOutput
         using var deadline = new Deadline(Timeout, manager.Time, ct);
         try
         {
-            await foreach (var line in manager.ReadLogsAsync([task], options, deadline.Token))
+            await foreach (var line in manager.Logs.ReadAsync([task], options, deadline.Token))
                 if (line.Stream == LogStream.System)
                     output.Problem = LinesOf(line).FirstOrDefault();
                 else

@@ -58,7 +58,7 @@ internal sealed class LogEndpoints(ApiContext context)
         var options = LogRequestReader.Options(http);
         ContainerChoice.Require(state, [task], [], options.Container);
         return Response(http, manager, state.SpecOf(task).Template.Container.Tty, options)
-            .SendAsync(manager.ReadLogsAsync([task], options, ct), ct);
+            .SendAsync(manager.Logs.ReadAsync([task], options, ct), ct);
     }
 
     private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)

@@ -26,7 +26,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     {
         if (!options.Follow)
         {
-            await foreach (var line in manager.ReadLogsAsync(TakeAll(manager.State), options, ct))
+            await foreach (var line in manager.Logs.ReadAsync(TakeAll(manager.State), options, ct))
                 yield return line;
             yield break;
         }
@@ -91,7 +91,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         try
         {
             if (tasks.Count > 0)
-                await foreach (var line in manager.ReadLogsAsync(tasks, readOptions, stop.Token))
+                await foreach (var line in manager.Logs.ReadAsync(tasks, readOptions, stop.Token))
                     await _lines.Writer.WriteAsync(line, stop.Token);
         }
         catch

@@ -18,7 +18,7 @@ internal static class AutoscaleGauges
         void Add(string name, string help, Func<AutoscalePolicy, ScalingDecision?, long> read) =>
             meter.AddStateGauge(context, name, help, state =>
                 from service in state.Services.Values
-                let policy = state.PolicyOf(service)
+                let policy = AutoscaleOptions.Of(service.Spec)
                 where policy is not null
                 select new Measurement<long>(
                     read(policy, state.AutoscalerOf(service.Id)?.Decisions.LastOrDefault()),

@@ -14,6 +14,7 @@ using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Services;

@@ -19,12 +19,6 @@ internal static class ContainerChoice
     public static bool Has(StateSnapshot state, ServiceTask task, string name) =>
         name.Length == 0 || IsPodContainer(state, task, name) || name == MainName(state, task);
 
-    /// <summary>An agent before version 0.3 would ignore the selection, and use the main container.</summary>
-    public static string? NodeProblem(StateSnapshot state, ServiceTask task) =>
-        state.Node(task.NodeId)?.Description is { } node && !node.Capabilities.HasFlag(AgentCapabilities.Pods)
-            ? $"node {node.Hostname} cannot select a container: upgrade swarmnet on it"
-            : null;
-
     /// <param name="services">their containers also count, even if no task has them yet</param>
     /// <exception cref="ApiException">no container has the name</exception>
     public static void Require(

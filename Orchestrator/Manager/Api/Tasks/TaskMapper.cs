@@ -6,6 +6,7 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Services;
@@ -84,7 +85,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         Restarting = task.Status.Details.Kind == TaskErrorKind.Restarting ? true : null,
         Notice = Wire.OrNull(Notice(task, stopBlocker)),
         UploadsNotApplied = stopBlocker is null
-            && (task.Status.HasUnappliedUploads || LegacyMessages.HasUnappliedUploads(task.Status)) ? true : null,
+            && (task.Status.HasUnappliedUploads || StoredMessages.HasUnappliedUploads(task.Status)) ? true : null,
         Warnings = OfImageVolumes(task, AnonymousVolumeWarnings.WarningsOf),
         ImageVolumes = OfImageVolumes(task, AnonymousVolumeWarnings.PathsOf),
         StopBlockedBy = stopBlocker,

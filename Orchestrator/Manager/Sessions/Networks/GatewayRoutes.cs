@@ -79,7 +79,7 @@ internal sealed record GatewayRoutes
         if (!ReferenceEquals(gateway, GatewayPorts.PlacementOf(before)))
             changedNodes = changedNodes.Concat(after.Nodes.Keys);
         foreach (var id in changedNodes.Select(key => new NodeId(key)))
-            excluded = after.Node(id) is not { } node || (gateway.Includes(node) && gateway.IsSupportedBy(node))
+            excluded = after.Node(id) is not { } node || gateway.Includes(node)
                 ? excluded.Remove(id)
                 : excluded.Add(id);
         return ReferenceEquals(excluded, Excluded) ? this : this with { Excluded = excluded };

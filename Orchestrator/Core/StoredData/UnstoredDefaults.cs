@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Model;
 
-namespace Orchestrator.Core.Guesses;
+namespace Orchestrator.Core.StoredData;
 
 /// <summary>Version 0.5 stores and sends no defaults. Its revisions and assignments get those that it would apply, so
 /// that an upgrade changes no protection. Pure.</summary>
-public static class Version05Defaults
+public static class UnstoredDefaults
 {
     private static readonly ConditionalWeakTable<ServiceSpec, ResolvedDefaults> Cache = [];
 

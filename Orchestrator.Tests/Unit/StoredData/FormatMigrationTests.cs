@@ -1,8 +1,9 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Names;
-using Orchestrator.Executable.Composition;
+using Orchestrator.Core.StoredData;
 
-namespace Orchestrator.Tests.Unit.Composition;
+namespace Orchestrator.Tests.Unit.StoredData;
 
 /// <summary>An old cluster has what a new one has from its beginning.</summary>
 public sealed class FormatMigrationTests

@@ -1,10 +1,11 @@
+using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 
-namespace Orchestrator.Core.Model;
+namespace Orchestrator.Core.StoredData;
 
-/// <summary>Derives structured fields from legacy status messages, as released up to version 0.4. No other code parses
-/// messages. These texts are also written until all managers are upgraded, so they must not change.</summary>
-public static class LegacyMessages
+/// <summary>Derives structured fields from status messages, for records of version 0.4 and earlier, which have only the
+/// text. No other code parses messages. Stored records contain these texts, so they must not change.</summary>
+public static class StoredMessages
 {
     public const string MemoryEvictionPrefix = "evicted under memory pressure";
     public const string NodeLeft = "left";
@@ -14,12 +15,12 @@ public static class LegacyMessages
     public const string EngineShutdown = "ended by a shutdown of the engine";
     public const string EngineOutage = "the container ended while the engine was unavailable";
     public const string NodeMinReadyWait = "checking that the task keeps running before it receives requests";
-    public const string LeaderMinReadyWait = "the leader checks that the task listens and keeps running";
     public const string RollbackRequested = "manually requested rollback";
     public const string CanaryAnalysis = "canary analysis: ";
     public const string CanaryPromoted = "canary promoted: ";
     public const string VolumeReplaced = "the volume was replaced";
 
+    private const string LeaderMinReadyWait = "the leader checks that the task listens and keeps running";
     private const string NotReady = "not ready: ";
 
     public static StopCause CauseOf(Eviction eviction) => eviction switch

@@ -1,7 +1,7 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Manager.Api.Nodes;
+namespace Orchestrator.Manager.Api.Upgrades;
 
 /// <summary>Refuses the changes that every node must enforce or follow, because an outdated node might silently ignore
 /// them. Other changes reach a node only as new tasks, which an outdated node does not get. Pure.</summary>

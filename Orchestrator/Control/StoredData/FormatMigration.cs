@@ -1,14 +1,12 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Store;
-using Orchestrator.Control.StoredData;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 
-namespace Orchestrator.Executable.Composition;
+namespace Orchestrator.Control.StoredData;
 
 /// <summary>Builds the transaction that raises the cluster's format version and migrates the data. Pure.</summary>
-internal static class FormatMigration
+public static class FormatMigration
 {
+    /// <param name="target">no lower than the format of the previous release</param>
     public static Transaction To(int target, StateSnapshot state, NetworkId newIngressId, DateTimeOffset now)
     {
         var (cluster, changes) = (state.Cluster!, new List<Change>());
@@ -30,14 +28,14 @@ internal static class FormatMigration
         // Compose keys privileged, devices and pid, which versions 0.1 and 0.2 ignored.
         if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } cutoffTime)
             cluster = cluster with { HostAccessIgnoredUntil = cutoffTime };
-        // Keep requesting the OIDC scope offline_access, as version 0.3 did. Only version 0.5 can store this flag.
-        if (Introduces(Formats.DataSafety) && target >= Formats.Version05)
+        // Keep requesting the OIDC scope offline_access, as version 0.3 did.
+        if (Introduces(Formats.DataSafety))
             foreach (var provider in state.All(StoredKinds.IdentityProviders).Values.Where(one => !one.Scopes.IsEmpty))
                 changes.Add(Change.Update(provider with { AddsOfflineScope = true }));
         if (!ReferenceEquals(cluster, state.Cluster))
             changes.Insert(0, Change.Update(cluster));
         return new Transaction { Format = target, Changes = [.. changes] };
 
-        bool Introduces(int format) => state.Format < format && target >= format;
+        bool Introduces(int format) => state.Format < format;
     }
 }
