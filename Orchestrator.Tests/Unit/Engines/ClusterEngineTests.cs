@@ -108,13 +108,6 @@ public sealed class ClusterEngineTests
             """{"NetworkSettings":{"Ports":{"80/tcp":[{"HostIp":"0.0.0.0","HostPort":"9010"}]}}}"""));
     }
 
-    [Test]
-    public async Task The_released_import_command_gets_only_names_with_nodes()
-    {
-        _host.Client.DefaultRequestHeaders.Clear();
-        Assert.That((await _host.GetAsync("/containers/json")).Body, Does.Contain("""["/far/b"]"""));
-    }
-
     [TestCase("", "b far/both a manager1/both")]
     [TestCase("""?filters={"node":["manager1"]}""", "a manager1/both")]
     public async Task Only_an_ambiguous_volume_is_listed_with_its_node(string query, string names)

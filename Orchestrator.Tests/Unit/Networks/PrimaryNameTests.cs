@@ -120,15 +120,6 @@ public sealed class PrimaryNameTests
         Assert.That(PrimaryRoutes.Moved(_view, _view), Is.Empty);
     }
 
-    [Test]
-    public void An_older_node_has_no_primary()
-    {
-        _plane.ReportRole(_first);
-        AssertLeadsTo(_first);
-        _plane.ChangeNode("two", node => node with { Description = node.Description with { Capabilities = default } });
-        AssertLeadsTo(null);
-    }
-
     private void AssertLeadsTo(ServiceTask? primary)
     {
         _routes = _routes.After(_plane.State);

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Rules;
 [Category("Slow")]
 public sealed class MessageTextTests
 {
-    private static readonly string[] Conversions = ["Core/Model/Tasks/StoredMessages.cs", "Client/Transport/DockerMessages.cs"];
+    private static readonly string[] Conversions = ["Core/StoredData/StoredMessages.cs", "Client/Transport/DockerMessages.cs"];
 
     /// <summary>They turn the errors of other programs and libraries into typed results or better messages.</summary>
     private static readonly string[] EdgeParsers =

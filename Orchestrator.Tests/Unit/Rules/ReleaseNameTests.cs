@@ -27,11 +27,11 @@ public sealed partial class ReleaseNameTests
     [TestCase("Agents before version\n 0.4 ignore this", true), TestCase("Since 0.5", true), TestCase("log format 17", true)]
     [TestCase("class LegacyDrains", true), TestCase("Version05Defaults", true)]
     [TestCase("using System.Formats.Tar;", false), TestCase("such as 0.5 or 2", false), TestCase("version 0.0.4", false)]
-    [TestCase("iptables-legacy", false)]
+    [TestCase("iptables-legacy", false), TestCase("restic version 0.17", false)]
     public void The_rule_tells_releases_from_other_numbers(string text, bool isName) =>
         Assert.That(Names().IsMatch(text), Is.EqualTo(isName));
 
     [GeneratedRegex(@"(?<!System\.)\bFormats\.[A-Z]\w+|\.Format\s*(is\s*)?[<>]=?\s*\d+|\b[Ff]ormat\s+\d+\b|\bLegacy|Version0\d"
-        + @"|\b(?i:versions?|releases?|swarmnet|since|before|until)\s+0\.[1-9]\d*\b")]
+        + @"|\b(?i:versions?|releases?|swarmnet|since|before|until)\s+0\.[1-9]\b")]
     private static partial Regex Names();
 }

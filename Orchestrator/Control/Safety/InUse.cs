@@ -90,7 +90,8 @@ public sealed class InUse(StateSnapshot state)
     /// <summary>Whether the service has 0 replicas and only a user can start it again. Services with an autoscaling
     /// policy and scheduled jobs start automatically, so they do not count.</summary>
     public static bool IsScaledToZero(StateSnapshot state, Service service) =>
-        service.Spec.Mode is { IsJob: false, IsGlobal: false, Replicas: 0 } && AutoscaleOptions.Of(service.Spec) is null;
+        service.Spec.Mode is { IsJob: false, IsGlobal: false, Replicas: 0 }
+        && AutoscaleOptions.Of(service.Spec) is null;
 
     private IEnumerable<ServiceSpec> RetainedSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
         state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(x => x.Spec));

@@ -7,9 +7,10 @@ public static class AutoscaledReplicas
     public static AutoscaleRecord? AutoscalerOf(this StateSnapshot state, ServiceId service) =>
         state.All(StoredKinds.Autoscalers).GetValueOrDefault(service.Value);
 
-    public static ulong ReplicasOf(this StateSnapshot state, Service service) => AutoscaleOptions.Of(service.Spec) is { } policy
-        ? policy.Clamp((ulong?)state.AutoscalerOf(service.Id)?.Replicas ?? service.Spec.Mode.Replicas)
-        : service.Spec.Mode.Replicas;
+    public static ulong ReplicasOf(this StateSnapshot state, Service service) =>
+        AutoscaleOptions.Of(service.Spec) is { } policy
+            ? policy.Clamp((ulong?)state.AutoscalerOf(service.Id)?.Replicas ?? service.Spec.Mode.Replicas)
+            : service.Spec.Mode.Replicas;
 
     public static ServiceSpec ScaledSpecOf(this StateSnapshot state, Service service) =>
         With(service.Spec, state.ReplicasOf(service));

@@ -103,7 +103,7 @@ internal static class EventRules
         .AddChange("updatestate", old.UpdateStatus?.State.Name() ?? "", next.UpdateStatus?.State.Name() ?? "")
         .AddRange(CanaryMessage(old, next));
 
-    /// <summary>Only for services with canary analysis, so that replaying a stored log yields the same events.</summary>
+    /// <summary>Only for services with canary analysis, so that a stored log yields the same events.</summary>
     private static Attributes CanaryMessage(Service old, Service next) =>
         next.UpdateStatus?.Message is { Length: > 0 } message && message != old.UpdateStatus?.Message
         && CanaryOptions.HasAnalysis(next.Spec)

@@ -348,7 +348,7 @@ internal static class DocumentedRoutes
             Description = "`Severity` is `critical` or `warning`. `OpenedAt` is set once the problem was announced.",
             Response = RouteBody.Of(WireJson.Default.IReadOnlyListProblemDto),
         },
-        new("GET /swarmnet/v1/features", "getFeatures", "Get the features that an older daemon would ignore")
+        new("GET /swarmnet/v1/features", "getFeatures", "Get the daemon's features and the cluster's log format")
         {
             Response = RouteBody.Of(FeatureJson.Wire.FeaturesDto),
         },

@@ -83,7 +83,7 @@ internal static class StackHistoryRoutes
             Errors = [400, 404, 409],
         },
         new("GET /swarmnet/v1/services/{id}/ignored-host-access", "getIgnoredHostAccess",
-            "List the host access that a deployment omits for a service from before version 0.3")
+            "List the host access that a deployment omits for a service that was stored without it")
         {
             Parameters =
             [
