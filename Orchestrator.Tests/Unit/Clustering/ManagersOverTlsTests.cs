@@ -1,7 +1,5 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.StoredData;
-using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Tests.Support.Security;

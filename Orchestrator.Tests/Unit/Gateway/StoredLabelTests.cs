@@ -1,7 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Support.CommandLine;
 

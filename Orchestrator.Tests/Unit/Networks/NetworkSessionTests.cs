@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Tests.Support.Sessions;
 

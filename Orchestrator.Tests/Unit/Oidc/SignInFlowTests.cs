@@ -8,7 +8,6 @@ using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.StoredData;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Api.Oidc;

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Sessions;
 

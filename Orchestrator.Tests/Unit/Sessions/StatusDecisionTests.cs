@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Sessions;

@@ -5,7 +5,6 @@ using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Simulation;
 

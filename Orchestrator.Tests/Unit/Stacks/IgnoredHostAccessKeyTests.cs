@@ -1,7 +1,5 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Unit.Kubernetes;
 using Orchestrator.Tests.Unit.Volumes;
 

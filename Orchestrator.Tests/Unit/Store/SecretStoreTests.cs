@@ -1,7 +1,6 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Store;
 

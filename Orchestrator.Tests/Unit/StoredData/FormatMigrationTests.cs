@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.StoredData;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Tests.Unit.StoredData;

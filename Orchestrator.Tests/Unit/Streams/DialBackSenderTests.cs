@@ -1,7 +1,6 @@
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Streams;
 using Orchestrator.Tests.Support.Sessions;
-using Orchestrator.Tests.Unit.Sessions.Agents;
 
 namespace Orchestrator.Tests.Unit.Streams;
 

@@ -3,7 +3,6 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Volumes;

@@ -60,7 +60,7 @@ public static class BrokenReferences
 
     private static bool WillRun(StateSnapshot state, Service service) => service.Spec.Mode.IsJob
         ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsActive == true
-        : !InUse.IsScaledToZero(state, service);
+        : !InUse.IsScaledToZero(service);
 
     /// <summary>A reference from the dependent to a target service (the server), resolved in one snapshot.</summary>
     private sealed class Reference(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
@@ -86,7 +86,7 @@ public static class BrokenReferences
                     : AuthServers.Resolve(state, dependent, _address).Problem!;
                 yield break;
             }
-            if (InUse.IsScaledToZero(state, server))
+            if (InUse.IsScaledToZero(server))
                 yield return $"{Name} has 0 replicas";
             if (!state.Nodes.Values.Any(node => NodeEligibility.Allows(node, server.Spec)))
                 yield return $"no node meets the constraints of {Name}";

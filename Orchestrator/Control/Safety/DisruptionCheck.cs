@@ -122,7 +122,7 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
                 continue;
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(counted, item => item.ServiceId == other.Id))
-                .Where(other => ServiceGroups.HasOneReplica(State, other)) // larger ones could await each other
+                .Where(other => ServiceGroups.HasOneReplica(other)) // larger ones could await each other
                 .FirstOrDefault(other => PeerOutages.MustWaitFor(State, other, task, _availability.IsReady, now));
             if (awaited is null)
                 continue;

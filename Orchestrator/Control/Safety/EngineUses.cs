@@ -46,7 +46,7 @@ public static class EngineUses
         if (service.Spec.Mode.IsJob)
             return ServiceOptions.Schedule.Of(service.Spec).Length > 0;
         var mayAutoscaleToZero = AutoscaleOptions.Of(service.Spec)?.Clamp(0) == 0;
-        return mayAutoscaleToZero || InUse.IsScaledToZero(state, service) || WaitsForNode(state, service);
+        return mayAutoscaleToZero || InUse.IsScaledToZero(service) || WaitsForNode(state, service);
     }
 
     /// <summary>Each task is on a drained node, where it is about to stop, or cannot be scheduled.</summary>

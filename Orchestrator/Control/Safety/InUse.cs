@@ -13,7 +13,7 @@ public sealed class InUse(StateSnapshot state)
 
     /// <summary>For <c>volume rm --force</c>: a service that a user has scaled to 0 does not count.</summary>
     public VolumeReferences VolumesUnlessScaledToZero =>
-        field ??= new(state, [.. Specs.Where(use => !IsScaledToZero(state, use.Service))]);
+        field ??= new(state, [.. Specs.Where(use => !IsScaledToZero(use.Service))]);
 
     private (Service Service, ServiceSpec Spec)[] Specs => field ??=
         [.. state.Services.Values.SelectMany(service => SpecsOf(state, service), (service, spec) => (service, spec))];
@@ -89,7 +89,7 @@ public sealed class InUse(StateSnapshot state)
 
     /// <summary>Whether the service has 0 replicas and only a user can start it again. Services with an autoscaling
     /// policy and scheduled jobs start automatically, so they do not count.</summary>
-    public static bool IsScaledToZero(StateSnapshot state, Service service) =>
+    public static bool IsScaledToZero(Service service) =>
         service.Spec.Mode is { IsJob: false, IsGlobal: false, Replicas: 0 }
         && AutoscaleOptions.Of(service.Spec) is null;
 

@@ -66,14 +66,14 @@ public static class ServiceGroups
     public static bool TakesTurns(Service service, ulong parallelism) =>
         parallelism > 0 || DeclaredBy(service.Spec) is not null;
 
-    public static bool HasOneReplica(StateSnapshot state, Service service) =>
+    public static bool HasOneReplica(Service service) =>
         service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 1 } && AutoscaleOptions.Of(service.Spec) is null;
 
     /// <summary>A disruption budget defines the service's peers itself.</summary>
     private static DefaultGroup? DefaultOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
-        var applies = spec.Template.HasMounts() && StackOf(service) is not null && HasOneReplica(state, service)
+        var applies = spec.Template.HasMounts() && StackOf(service) is not null && HasOneReplica(service)
             && !ServiceOptions.Group.IsSet(spec) && DataOf(service).Any() && !DisruptionBudget.Of(spec).Any();
         return applies ? state.DefaultsOf(service).Group : null;
     }

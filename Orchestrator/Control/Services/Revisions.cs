@@ -24,7 +24,7 @@ public static class Revisions
     /// <param name="defaults">of the revision that the service copies; admission resolves those of others</param>
     public static ImmutableArray<Change> First(StateSnapshot state, Service service, ResolvedDefaults? defaults = null)
     {
-        service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
+        service = service with { Spec = AutoscaledReplicas.ToStore(old: null, service.Spec) };
         return
         [
             Change.Create(service with { Job = JobUpdates.InitialStatus(service) }),
@@ -41,7 +41,7 @@ public static class Revisions
         bool isDeployment = false)
     {
         var isRollback = updateState == UpdateState.RollbackStarted;
-        next = next with { Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, isRollback) };
+        next = next with { Spec = AutoscaledReplicas.ToStore(old, next.Spec, isRollback) };
         // Controllers change only routes and file versions, which keeps the defaults. Admission resolves them again.
         var defaults = state.Revision(old.Id, old.Revision)?.StoredDefaults;
         var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now), defaults);

@@ -18,7 +18,7 @@ public static class AutoscaledReplicas
     /// <summary>The spec to store. While autoscaling stays on, the old replica count is kept, so that a deployment
     /// that differs only in the count is a no-op.</summary>
     /// <param name="old">null for a new service</param>
-    public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false)
+    public static ServiceSpec ToStore(Service? old, ServiceSpec spec, bool isRollback = false)
     {
         if (AutoscaleOptions.Of(spec) is not { } policy)
             return spec;

@@ -22,8 +22,6 @@ public readonly record struct StartAfter(string Service, StartCondition Conditio
     /// <summary>An update waits until the dependency's own update has a task that meets the condition.</summary>
     public bool IsOrdered { get; init; }
 
-    public bool HasModifier => IsOptional || IsOrdered;
-
     /// <summary>The item of the label.</summary>
     public override string ToString() =>
         Service + (Condition == StartCondition.Started ? "" : $":{StartOrder.NameOf(Condition)}")

@@ -1,5 +1,4 @@
 using MessagePack;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Clustering;
 

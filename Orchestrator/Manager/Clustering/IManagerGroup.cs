@@ -40,6 +40,6 @@ public sealed record GroupStatus
 /// <param name="Problem">why the member is unreachable; empty when nothing is wrong</param>
 public sealed record GroupMember(NodeId Node, string Address, bool IsVoter, bool IsReachable, string Problem)
 {
-    /// <summary>The highest log format the member reads (<see cref="Core.Names.Formats"/>); 0 if unknown.</summary>
+    /// <summary>The highest log format the member reads; 0 if unknown.</summary>
     public int Format { get; init; }
 }

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Manager.Sessions;
 
 internal static class StatusSanitizer

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Core.Upgrades;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Security;
-using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Clustering;

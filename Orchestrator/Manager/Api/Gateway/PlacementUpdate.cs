@@ -3,7 +3,6 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Gateway;

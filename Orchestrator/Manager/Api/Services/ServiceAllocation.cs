@@ -1,6 +1,5 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.StoredData;

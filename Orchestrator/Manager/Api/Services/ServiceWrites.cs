@@ -12,7 +12,6 @@ using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
-using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Api.Volumes;

@@ -48,7 +48,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             },
         };
         spec = MaintenancePages.KeepManual(current, spec); // maintenance mode that a user has turned on stays on
-        return AutoscaledReplicas.ToStore(state, current, spec, isRollback: current is not null);
+        return AutoscaledReplicas.ToStore(current, spec, isRollback: current is not null);
     }
 
     /// <summary>Removes the dependencies on skipped jobs that have not completed, such as a hook that has failed or was

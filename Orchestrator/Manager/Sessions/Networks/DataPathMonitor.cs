@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Probes whether a down node still responds on the overlay network (its data path). If so,

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Networks;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions.Networks;
@@ -27,7 +26,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
             {
                 if (known.NodeId != node || known.Address.Network != network.Id)
                     throw new RejectedException(409, $"endpoint {endpoint} already belongs to another container");
-                if (await TrySetNamesAsync(state, known, request.Names, ct))
+                if (await TrySetNamesAsync(known, request.Names, ct))
                     return Assigned(network, known.Address);
                 continue;
             }
@@ -94,7 +93,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
 
     /// <returns>false when the container has changed meanwhile</returns>
     private async Task<bool> TrySetNamesAsync(
-        StateSnapshot state, AttachedContainer container, ImmutableArray<string> names, CancellationToken ct)
+        AttachedContainer container, ImmutableArray<string> names, CancellationToken ct)
     {
         if (names.IsEmpty || names.SequenceEqual(container.Names))
             return true;
