@@ -45,7 +45,7 @@ public static class BrokenReferences
     /// <summary>Reports only new problems, and only for references that both versions of the dependent have.</summary>
     private static IEnumerable<BrokenReference> NewlyBroken(StateSnapshot before, StateSnapshot after, Service old)
     {
-        if (after.Service(old.Id) is not { } dependent || !WillRun(after, dependent))
+        if (after.Service(old.Id) is not { } dependent || !WillRun(dependent))
             yield break;
         foreach (var kind in Kinds)
             foreach (var target in SpecReferences.Of(old.Spec, kind).Intersect(SpecReferences.Of(dependent.Spec, kind)))
@@ -58,7 +58,7 @@ public static class BrokenReferences
             }
     }
 
-    private static bool WillRun(StateSnapshot state, Service service) => service.Spec.Mode.IsJob
+    private static bool WillRun(Service service) => service.Spec.Mode.IsJob
         ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsActive == true
         : !InUse.IsScaledToZero(service);
 
