@@ -40,6 +40,9 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     /// <summary>Runs before a task's networks are prepared; may throw or wait.</summary>
     public Func<TaskNetworks, CancellationToken, Task> BeforePrepare { get; set; } = static (_, _) => Task.CompletedTask;
 
+    /// <summary>Runs before a task's networks are released; may wait.</summary>
+    public Func<CancellationToken, Task> BeforeRelease { get; set; } = static _ => Task.CompletedTask;
+
     public ConcurrentQueue<NetworkUpdate> Taken { get; } = new();
 
     public ConcurrentQueue<TaskId> Prepared { get; } = new();
@@ -88,10 +91,10 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     public Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct) =>
         Task.CompletedTask;
 
-    public Task ReleaseAsync(TaskId task, CancellationToken ct)
+    public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
+        await BeforeRelease(ct);
         Released.Enqueue(task);
-        return Task.CompletedTask;
     }
 
     /// <summary>The network endpoints of the engine's containers.</summary>

@@ -150,8 +150,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             {
                 await runner.RunAsync(ct);
                 await calls.ReleaseAsync(runner.TaskId, ct);
-                Remove(runner);
-                return;
+                if (TryRemove(runner))
+                    return;
+                continue;
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
@@ -202,10 +203,13 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         await VolumeReads.CancelAsync(task.Assignment, ct);
     }
 
-    private void Remove(TaskRunner runner)
+    /// <returns>false if the task was assigned again, so that its runner must still report its end</returns>
+    private bool TryRemove(TaskRunner runner)
     {
         lock (_lock)
         {
+            if (!runner.View.Task.IsDeleted)
+                return false;
             _runners.TryRemove(KeyValuePair.Create(runner.TaskId, runner));
             _loops.Remove(runner);
             _replacementOf.TryRemove(runner.TaskId, out _);
@@ -213,6 +217,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         events.Changed();
         if (_runners.IsEmpty)
             _emptied.Set();
+        return true;
     }
 
     [LoggerMessage(Level = LogLevel.Warning,

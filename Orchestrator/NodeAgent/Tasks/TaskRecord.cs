@@ -155,12 +155,25 @@ public sealed record TaskRecord
     }
 
     /// <summary>Merges the latest assignment. The desired and observed states only advance.</summary>
-    public TaskRecord Merge(Assignment assigned) => this with
+    public TaskRecord Merge(Assignment assigned)
     {
-        Assignment = assigned.Desired >= Assignment.Desired ? assigned : assigned with { Desired = Assignment.Desired },
-        Status = assigned.StoredStatus.State > Status.State ? assigned.StoredStatus : Status,
-        IsDeleted = false,
-    };
+        var desired = assigned.Desired >= Assignment.Desired ? assigned.Desired : Assignment.Desired;
+        var merged = this with
+        {
+            Assignment = assigned with { Desired = desired },
+            Status = assigned.StoredStatus.State > Status.State ? assigned.StoredStatus : Status,
+            IsDeleted = false,
+        };
+        return IsDeleted && !merged.Status.State.IsTerminal() ? merged.AfterInterruptedRemoval() : merged;
+    }
+
+    /// <summary>After a cluster restore, a task can be assigned again while its node removes it. Its container may be
+    /// stopping or gone, so the task is fenced: it no longer counts as ready, and its end is not a failure.</summary>
+    private TaskRecord AfterInterruptedRemoval()
+    {
+        const string Reason = "stopped by its node: the task was briefly not assigned to it";
+        return this with { Fenced = Reason, Status = Status.WithError(Reason) };
+    }
 
     /// <summary>The containers may start again after a stop for a backup or move, or by the restart policy.</summary>
     public bool MayStartAgain() => Status.Suspension is not null || Assignment.InPlaceRestart is not null;
