@@ -23,9 +23,9 @@ internal sealed class MigrationBarrierTests
         await first.SayAsync(OutdatedAgentTests.Hello("0.7.0"), ct);
         await second.SayAsync(OutdatedAgentTests.Hello("0.7.0"), ct);
 
-        await first.ReportAsync(1, ct);
-        await first.ReportAsync(2, ct, new TaskStatusUpdate { TaskId = task.Id, Status = new() { State = TaskState.Running } });
-        Assert.That((await first.ReceiveAsync<StatusAck>(ct)).Number, Is.EqualTo(1));
+        await first.ReportAsync(1, ct, new TaskStatusUpdate { TaskId = task.Id, Status = new() { State = TaskState.Running } });
+        await first.ReportAsync(2, ct);
+        Assert.That((await first.ReceiveAsync<StatusAck>(ct)).Number, Is.EqualTo(2));
         for (var renewal = 1UL; renewal <= 3; renewal++)
         {
             await second.ReportAsync(renewal, ct);
@@ -36,6 +36,7 @@ internal sealed class MigrationBarrierTests
         manager.Proposer.Apply(new Transaction());
 
         Assert.That((await second.ReceiveAsync<AssignmentSet>(ct)).Complete);
+        await first.SayAsync(new AgentHeartbeat(), ct);
         await manager.UntilAsync(state => state.Task(task.Id)!.Status.State == TaskState.Running, ct);
     }
 
@@ -75,6 +76,7 @@ internal sealed class MigrationBarrierTests
 
         Assert.That(new[] { list, backup, change }.Select(response => (int)response.StatusCode), Is.EqualTo([200, 200, 503]));
         Assert.That(await change.Content.ReadAsStringAsync(ct), Does.Contain("upgrade_required").And.Contain("host3"));
+        Assert.That((await host.GetAsync("/metrics")).Body, Does.Match(@"kind=""outdated"".*\} 1"));
         Assert.That(host.State.Format, Is.EqualTo(OldFormat));
     }
 

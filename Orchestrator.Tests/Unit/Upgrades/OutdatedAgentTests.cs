@@ -1,4 +1,5 @@
 using Orchestrator.Core.Upgrades;
+using Orchestrator.Manager.Leader.Traffic;
 using Orchestrator.Manager.Upgrades;
 using Orchestrator.Tests.Support.Sessions;
 
@@ -44,6 +45,39 @@ internal sealed class OutdatedAgentTests
         var set = new SecretOrConfigSet { Put = [new() { Id = new FileId("a") }, new() { Id = new FileId("b"), Driver = "vault" }] };
         var sent = (SecretOrConfigSet)OutdatedAgents.Adapt(set, Hello(version))!;
         Assert.That(sent.Put, Is.EqualTo(set.Put.Take(files)));
+    }
+
+    [TestCase("0.2.0", 7, false), TestCase("0.3.0", 65536 + 7, true), TestCase("0.6.0", 0x6FFF1E45, true)]
+    public void Only_a_node_with_a_proxy_is_expected_to_report_requests(string version, int capabilities, bool hasProxy)
+    {
+        var plane = new ControlPlane();
+        plane.AddNode("one", node => node with
+        {
+            Description = node.Description with { DaemonVersion = version, Capabilities = (AgentCapabilities)capabilities, Networking = new() },
+        });
+        Assert.That(TrafficPoll.NodesOf(plane.State).Any(), Is.EqualTo(hasProxy));
+    }
+
+    [TestCase("upgraded"), TestCase("outdated"), TestCase("down")]
+    public async Task A_version_from_before_the_migration_is_trusted_only_once_the_node_has_confirmed_it(string outcome, CancellationToken ct)
+    {
+        var (plane, time) = (new ControlPlane(), new FakeTimeProvider());
+        plane.AddNode("one", node => node with { Description = Hello("0.5.0").Description });
+        string? connected = null;
+        var confirmation = StoredVersions.ConfirmAsync(plane.Store, _ => connected, time, ct);
+        Assert.That(confirmation.IsCompleted, Is.False);
+        connected = "0.7.0";
+        Assert.That(StoredVersions.ConfirmAsync(plane.Store, _ => connected, time, ct).IsCompleted, Is.False, "not stored yet");
+
+        if (outcome == "upgraded")
+            plane.ChangeNode("one", node => node with { Description = Hello("0.7.0").Description });
+        else if (outcome == "outdated")
+            connected = "0.5.0";
+        else
+            plane.SetNodeState("one", NodeState.Down);
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        await confirmation;
     }
 
     internal static AgentHello Hello(string version) => new()

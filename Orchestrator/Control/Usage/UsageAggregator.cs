@@ -1,3 +1,5 @@
+using Orchestrator.Core.Upgrades;
+
 namespace Orchestrator.Control.Usage;
 
 /// <summary>A report that has passed <see cref="UsageValidation"/>.</summary>
@@ -74,10 +76,10 @@ public sealed class UsageAggregator
         });
     }
 
-    /// <summary>Nodes that are down count as having reported. Otherwise they would block scaling down.</summary>
+    /// <summary>Nodes that are down or have no proxy count as having reported. They would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
-        : node.IsDown;
+        : node.IsDown || !node.HasProxy();
 
     /// <param name="Period">the reporting period when the report arrived</param>
     private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);

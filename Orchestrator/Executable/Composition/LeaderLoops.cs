@@ -94,6 +94,8 @@ internal sealed class LeaderLoops
             await MigrationBarrier.WaitAsync(_store, ended.Token);
             StartControllers(loops);
             StartClusterLoops(loops, streams);
+            await StoredVersions.ConfirmAsync(_store, Dispatcher.ConnectedVersionOf, _context.Time, ended.Token);
+            StartDataLoops(loops, streams);
             await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token);
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
@@ -145,11 +147,6 @@ internal sealed class LeaderLoops
             _store, _proposer, time, _context.Ids, logs.For("Managers.CaExpiryLoop")).RunAsync);
         loops.Start("canaries", new CanaryLoop(
             _store, _proposer, streams, time, logs.For("Leader.Traffic.CanaryLoop")).RunAsync);
-        var self = new NodeId(_raft.Status.Membership.Find(_raft.Status.Self)?.Node ?? "");
-        var backups = new BackupContext(_store, _proposer, streams, time, _context.Ids, self);
-        loops.Start("backups", new BackupLoop(backups, logs.For("Leader.Backups.BackupLoop")).RunAsync);
-        loops.Start("repository checks", new RepositoryCheckLoop(
-            backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, time).RunAsync);
         loops.StartOnce("news", RecordLeaderChangeAsync);
         loops.Start("hooks", DeliverWebhooksAsync);
@@ -157,6 +154,17 @@ internal sealed class LeaderLoops
         var alerts = new ProblemLoop(_store, _proposer, raftMembers, time, logs.For("Problems.ProblemLoop"));
         loops.Start("problems", alerts.RunAsync);
         loops.Start("certificates", CreateCertificateLoop().RunAsync);
+    }
+
+    /// <summary>The loops that copy volumes and images, which no outdated node does.</summary>
+    private void StartDataLoops(LoopGroup loops, INodeStreams streams)
+    {
+        var (time, logs) = (_context.Time, _context.Logging);
+        var self = new NodeId(_raft.Status.Membership.Find(_raft.Status.Self)?.Node ?? "");
+        var backups = new BackupContext(_store, _proposer, streams, time, _context.Ids, self);
+        loops.Start("backups", new BackupLoop(backups, logs.For("Leader.Backups.BackupLoop")).RunAsync);
+        loops.Start("repository checks", new RepositoryCheckLoop(
+            backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, time, _context.Ids)
         {
             Logger = logs.For("Leader.Volumes.VolumeMoveLoop"),

@@ -93,6 +93,9 @@ public sealed class Dispatcher
         }
     }
 
+    /// <returns>null if the node has no session</returns>
+    internal string? ConnectedVersionOf(NodeId node) => _shared.Sessions.Find(node)?.Hello?.Description.DaemonVersion;
+
     /// <summary>Sends the changed <see cref="DispatchingContext.ManagerAddresses"/> to the agents.</summary>
     public void ManagersChanged() => _shared.Sessions.Wake(_shared.Sessions.Nodes);
 

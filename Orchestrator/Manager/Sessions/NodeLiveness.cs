@@ -1,4 +1,5 @@
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -38,8 +39,8 @@ internal static class NodeLiveness
     /// </summary>
     public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
-        // A host whose daemon has exited cannot stop its tasks, and an outdated one may not, so neither is ever fenced.
-        if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false } || node.IsOutdated)
+        // A host whose daemon has exited cannot stop its tasks, so it never counts as fenced.
+        if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false } || !node.FencesItself())
             return false;
         var lastContact = heartbeats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : heartbeats.StartedAt;
         var leaseEnd = lastContact + ExclusiveServices.Lease + ExclusiveServices.Margin;

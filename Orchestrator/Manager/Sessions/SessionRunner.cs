@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -37,6 +38,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
 
     private async Task ReceiveAsync(PipeReader input, SessionWatcher watcher, CancellationToken ct)
     {
+        HeldReports? held = null;
         while (true)
         {
             // The long wait for a message is here, not in a nested async call. That call would allocate a state
@@ -49,6 +51,9 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
             // A node whose state is Unknown (suspected down) must become ready again.
             if (context.State.Node(session.Node) is { Status.State: NodeState.Unknown })
                 session.Wake();
+            var isMigrated = context.Migrated.Task.IsCompleted;
+            if (isMigrated && held?.Take() is { } earlier)
+                await StoreReportAsync(earlier, ct);
             switch (message)
             {
                 case AgentHello hello:
@@ -76,6 +81,9 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                         if (service.Value is not null && context.State.Service(service) is not null)
                             context.Dispatch.Activate(service);
                     break;
+                case AgentStatusReport { Updates.IsEmpty: false } report when !isMigrated:
+                    (held ??= new()).Add(report);
+                    break;
                 case AgentStatusReport report:
                     await StoreReportAsync(report, ct);
                     break;
@@ -87,22 +95,13 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
     private async Task StoreReportAsync(AgentStatusReport report, CancellationToken ct)
     {
-        var adding = QueueAsync(report, ct);
+        var adding = context.Statuses.AddAsync(session, report, ct).AsTask();
         while (!adding.IsCompleted)
         {
             await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Dispatch.Time, ct));
             context.Sessions.Touch(session.Node);
         }
         await adding;
-    }
-
-    /// <summary>Statuses wait for the migration outside the queue, where they would block the other nodes' leases.
-    /// </summary>
-    private async Task QueueAsync(AgentStatusReport report, CancellationToken ct)
-    {
-        if (!report.Updates.IsEmpty)
-            await context.Migrated.Task.WaitAsync(ct);
-        await context.Statuses.AddAsync(session, report, ct);
     }
 
     /// <summary>Tells the failure detector that the node's side ended the session, unless this manager did.</summary>

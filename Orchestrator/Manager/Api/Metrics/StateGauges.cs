@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Orchestrator.Manager.Problems;
+using Orchestrator.Manager.Upgrades;
 using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
@@ -61,7 +62,7 @@ internal static class StateGauges
     private static IEnumerable<Measurement<long>> Problems(ManagerContext manager)
     {
         var (state, group) = (manager.Store.Current, manager.Group.Status);
-        var canStore = group.FaultTolerance >= 0;
+        var canStore = group.FaultTolerance >= 0 && MigrationBarrier.IsOpen(state);
         var problems = canStore
             ? state.All(StoredKinds.Problems).Values.Select(open => (open.Id, open.IsCritical))
             : ClusterProblems.Of(state, group, manager.Time.GetUtcNow()).Select(found => (found.Id, found.IsCritical));
