@@ -35,7 +35,19 @@ internal sealed class WriteGateTests
         Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Unreachable), outcome.Error);
         Assert.That(outcome.Error, Does.Contain("upgrade the managers first").And.Contain("(a) Upgrade host by host to 0.6"));
         Assert.That(Writes, Is.Empty);
-        Assert.That(Requests.Count(request => request == FakeDaemon.Features), Is.AtMost(1));
+        Assert.That(Requests.Count(request => request == FakeDaemon.Features), Is.AtMost(2), "a low format is confirmed once");
+    }
+
+    [TestCase("0.6.0"), TestCase("0.7.0")]
+    public async Task A_manager_that_has_not_applied_its_log_yet_is_not_taken_for_an_old_one(string version)
+    {
+        _daemon.OnRequest = request =>
+        {
+            if (request.Path == "/nodes")
+                _daemon.Set(FakeDaemon.Features, """{"ClusterFormat":19}""");
+        };
+        var outcome = await RunAsync($"swarmnet/{version} (linux)", 4, "service rm a");
+        Assert.That(Writes, Is.EqualTo(["DELETE /services/a"]), outcome.Error);
     }
 
     [TestCase("swarmnet/0.6.0 (linux)")]

@@ -57,6 +57,7 @@ internal sealed class MigrationBarrierTests
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), expected is null ? Is.Null : Does.StartWith(expected));
         Assert.That(
             UpgradeProblems.Of(store.Current, group).Select(problem => problem.Id), Is.EqualTo(expected is null ? [] : (string[])["outdated/cluster"]));
+        Assert.That(UpgradeProblems.Of(store.Current, group with { FaultTolerance = -1 }), Is.Empty);
         store.Apply(2, new Transaction());
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), Is.Null);
     }

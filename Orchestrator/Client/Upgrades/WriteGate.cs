@@ -1,7 +1,9 @@
 using System.CommandLine;
+using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Kubernetes;
+using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Upgrades;
 
@@ -67,16 +69,26 @@ internal sealed class WriteGate(bool isOpen)
     /// <returns>false if the daemon has no cluster state, as on a worker or a manager that is starting</returns>
     private async Task<bool> CheckAsync(ApiClient api, string where, CancellationToken ct)
     {
-        // A manager of this release refuses changes itself until the cluster is upgraded.
-        if (UpgradeGate.IsCurrent(_version))
+        var format = IsDecidedByVersion(where) ? null : await ReadFormatAsync(api, ct);
+        if (IsDecidedByVersion(where)) // the request above may have been the first
             return true;
-        var format = UpgradeGate.IsOutdated(_version) ? null : await ReadFormatAsync(api, ct);
-        if (UpgradeGate.IsOutdated(_version)) // the request above may have been the first
-            throw UpgradeErrors.OutdatedDaemon(_version, where);
-        return format is > 0 and < UpgradeGate.OldestWritableFormat
-            ? throw UpgradeErrors.OutdatedCluster(where)
-            : format != 0;
+        if (IsLow(format))
+        {
+            // A manager that has just started may not have applied its log yet. Reading the nodes waits for that, and
+            // so does the authentication of a user who may not read them.
+            await OptionalCall.TryAsync(() => api.ListNodesAsync(null, ct), e => e.Status == 403);
+            format = await ReadFormatAsync(api, ct);
+        }
+        return IsLow(format) ? throw UpgradeErrors.OutdatedCluster(where) : format != 0;
+
+        static bool IsLow(int? format) => format is > 0 and < UpgradeGate.OldestWritableFormat;
     }
+
+    /// <summary>A manager of this release refuses changes itself until the cluster is upgraded.</summary>
+    /// <exception cref="CliException">the daemon is outdated</exception>
+    private bool IsDecidedByVersion(string where) => UpgradeGate.IsOutdated(_version)
+        ? throw UpgradeErrors.OutdatedDaemon(_version, where)
+        : UpgradeGate.IsCurrent(_version);
 
     /// <returns>null if the server is not a swarmnet daemon</returns>
     private static async Task<int?> ReadFormatAsync(ApiClient api, CancellationToken ct)

@@ -11,7 +11,8 @@ internal static class UpgradeProblems
         if (MigrationBarrier.IsOpen(state))
             return state.Nodes.Values.Where(node => node is { IsReady: true, IsOutdated: true }).Select(OfNode);
         // The stored versions of the nodes are not updated before the migration, so they are not reported.
-        return MigrationBarrier.DescribeWait(group, state) is { } wayForward
+        // Without a quorum, a manager that has restarted may only lack the entries that raised the format.
+        return group.FaultTolerance >= 0 && MigrationBarrier.DescribeWait(group, state) is { } wayForward
             ?
             [
                 new(ProblemKind.Outdated, "cluster", new(Severity.Error, "managers",
