@@ -10,6 +10,7 @@ public sealed partial class ReleaseNameTests
     [
         "Control/Store/StateStore.cs", "Control/Store/StateBuilder.cs", "Control/Store/StateSnapshot.cs",
         "Control/Store/StoreEvents.cs", "Control/Store/QueueEvents.cs", "Control/Store/Transaction.cs",
+        "Control/Store/SerializedState.cs",
     ];
 
     [Test]

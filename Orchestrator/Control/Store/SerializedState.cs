@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Store;
 
@@ -13,13 +14,13 @@ public sealed record SerializedState
 
     [Key(1)] public ImmutableArray<IStoreObject> Objects { get; init; } = [];
 
-    /// <summary>Null in the oldest snapshots.</summary>
+    /// <summary>Null for a state of version 0.1, which stored no events.</summary>
     [Key(2)] public SerializedEvents? Events { get; init; }
 
     public static SerializedState Of(StateSnapshot state) => new()
     {
         Format = state.Format,
-        Events = state.Events.ToSerialized(),
+        Events = state.Format >= Formats.Events ? state.Events.ToSerialized() : null,
         Objects = [.. StoredKinds.All.SelectMany(kind => kind.Objects(state))],
     };
 }
