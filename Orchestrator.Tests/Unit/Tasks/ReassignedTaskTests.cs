@@ -4,7 +4,7 @@ namespace Orchestrator.Tests.Unit.Tasks;
 /// scheduler assigns it to that node again.</summary>
 internal sealed class ReassignedTaskTests
 {
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task A_task_that_is_assigned_again_during_its_removal_neither_serves_nor_fails(
         [Values("stop", "remove", "release")] string step, CancellationToken ct)
     {
