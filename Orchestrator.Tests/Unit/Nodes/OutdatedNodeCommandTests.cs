@@ -60,6 +60,15 @@ internal sealed class OutdatedNodeCommandTests : RouteFixture
     }
 
     [Test]
+    public async Task A_drain_that_moves_volumes_is_refused_before_it_begins()
+    {
+        await AddOutdatedNodeAsync();
+
+        Assert.That(await RefusalAsync("node drain --move-volumes old", exitCode: 5), Does.Contain(Refusal));
+        Assert.That(Host.State.Nodes["old"].Spec.Availability, Is.EqualTo(Availability.Active));
+    }
+
+    [Test]
     public async Task Sharing_a_network_is_refused()
     {
         await SucceedAsync("network create back");

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Convergence;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -79,6 +80,42 @@ internal sealed class OutdatedNodeTests
         _cluster.Update(id);
 
         Assert.That(_cluster.ReasonOf(id), Does.Contain("runs swarmnet 0.5.0, which is outdated").And.Contain("install this version"));
+        Assert.That(_cluster.ReasonOf(id), Does.Not.Contain("volume move").And.Not.Contain("volume reset"));
+    }
+
+    [TestCase(true, "node a runs swarmnet 0.5.0"), TestCase(false, "node a accepts no new tasks")]
+    public void The_update_of_a_global_service_names_the_node_that_keeps_the_old_task(bool isOutdated, string reason)
+    {
+        var id = Plane.AddService("agent", 0, Global);
+        _cluster.Run();
+        if (isOutdated)
+            Plane.ChangeNode("a", ControlPlane.Outdated);
+        else
+            _cluster.Set(Availability.Pause, "a");
+
+        _cluster.Update(id);
+        RunForAnHour();
+
+        Assert.That(
+            _cluster.State.Service(id)!.UpdateStatus!.Message, Does.StartWith($"update completed, but left the old task on 1 node: {reason}"));
+    }
+
+    [TestCase("running", "the update's message", "still stopping"), TestCase("shutdown", "still stopping", "the update's message")]
+    public void The_client_tells_a_kept_task_from_one_that_is_stopping(string desired, string shown, string hidden)
+    {
+        var service = new ServiceSnapshot("agent", ServiceKind.Global, 0)
+        {
+            UpdateState = "completed", UpdateMessage = "the update's message",
+            Nodes = new Dictionary<string, string> { ["a"] = "a", ["b"] = "b" },
+            Tasks = [new(0, "b", "running", "running")], Outdated = [new(0, "a", "running", desired)],
+        };
+        var (progress, waiting) = (ProgressEvaluator.Evaluate(service), new RolloutState(RolloutPhase.Waiting));
+
+        Assert.That(ProgressLines.Render(service, progress, waiting, LineStyle.Plain), Has.Some.Contain(shown));
+        Assert.That(ProgressLines.Render(service, progress, waiting, LineStyle.Plain), Has.None.Contain(hidden));
+        Assert.That(
+            StackLines.Render([new(service, progress, waiting)], LineStyle.Plain)[0].Contains(service.UpdateMessage, StringComparison.Ordinal),
+            Is.EqualTo(desired == "running"));
     }
 
     [Test]

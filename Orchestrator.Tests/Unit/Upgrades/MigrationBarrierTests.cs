@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Upgrades;
 using Orchestrator.Tests.Support.Sessions;
 
@@ -56,8 +57,9 @@ internal sealed class MigrationBarrierTests
         var group = FakeGroup.Of("host1", members);
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), expected is null ? Is.Null : Does.StartWith(expected));
         Assert.That(
-            UpgradeProblems.Of(store.Current, group).Select(problem => problem.Id), Is.EqualTo(expected is null ? [] : (string[])["outdated/cluster"]));
-        Assert.That(UpgradeProblems.Of(store.Current, group with { FaultTolerance = -1 }), Is.Empty);
+            ClusterProblems.Of(store.Current, group, default).Select(problem => problem.Id),
+            expected is null ? Has.No.Member("outdated/cluster") : Is.EqualTo(["outdated/cluster"]));
+        Assert.That(UpgradeProblems.OfMigration(store.Current, group with { FaultTolerance = -1 }), Is.Null);
         store.Apply(2, new Transaction());
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), Is.Null);
     }
@@ -67,6 +69,7 @@ internal sealed class MigrationBarrierTests
     {
         await using var host = await ApiHost.StartAsync();
         await host.AsManagerAsync();
+        await host.ApplyAsync(Change.Create(ControlPlane.Outdated(ApiHost.SampleNode("host2", "host2"))));
         var old = SerializedState.Of(host.State) with { Format = OldFormat };
         host.Store.ReadSnapshot(host.State.Index, Core.Serialization.RecordSerializer.Serialize(old))();
         host.Group.Status = FakeGroup.Of("host1", Members("19 19 0"));
@@ -78,6 +81,8 @@ internal sealed class MigrationBarrierTests
         Assert.That(new[] { list, backup, change }.Select(response => (int)response.StatusCode), Is.EqualTo([200, 200, 503]));
         Assert.That(await change.Content.ReadAsStringAsync(ct), Does.Contain("upgrade_required").And.Contain("host3"));
         Assert.That((await host.GetAsync("/metrics")).Body, Does.Match(@"kind=""outdated"".*\} 1"));
+        Assert.That((await host.PostAsync("/swarmnet/v1/explain/services", "{}")).Message, Does.Contain("host3"));
+        Assert.That((await host.GetAsync("/nodes")).Body, Does.Not.Contain("upgrade the node"));
         Assert.That(host.State.Format, Is.EqualTo(OldFormat));
     }
 

@@ -29,12 +29,13 @@ internal static class ProgressLines
         if (service.UpdateState is "rollback_started")
             lines.Add($"rollback: {service.UpdateMessage}");
         // The message names the awaited job, reports the canary analysis, or says why the new version never ran.
-        if (service.WaitsForJob || service.IsAnalyzed || service.IsUnverified)
+        if (service.WaitsForJob || service.IsAnalyzed || service.IsUnverified || service.KeepsOldTask)
             lines.Add(service.UpdateMessage);
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);
         lines.AddRange(slots.Select(slot => Line(slot, width, style)));
         // During a canary stage, an old task may keep running, so it is not shown as stopping.
-        if (progress.Stopping > 0 && progress.Done >= progress.Total && !service.IsAnalyzed && !service.IsCanary)
+        var keepsOldTask = service.IsAnalyzed || service.IsCanary || service.KeepsOldTask;
+        if (progress.Stopping > 0 && progress.Done >= progress.Total && !keepsOldTask)
             lines.Add($"still stopping: {progress.Stopping} {(progress.Stopping == 1 ? "task" : "tasks")}");
         if (FinalLine(service, progress, rollout) is { } finalLine)
             lines.Add(finalLine);

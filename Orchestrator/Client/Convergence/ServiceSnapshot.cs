@@ -42,6 +42,10 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
 
     public bool WaitsForJob => UpdateCode == UpdateStatusDto.Held;
 
+    /// <summary>The update has ended without a node that accepts no new task. Its message names that node.</summary>
+    public bool KeepsOldTask => IsGlobal && UpdateState is "completed" or "rollback_completed"
+        && Outdated.Any(task => task.ShouldRun && IsUnfinishedOnLiveNode(task));
+
     public bool IsUnverified => UpdateCode == UpdateStatusDto.Unverified;
 
     public bool IsAnalyzed => UpdateCode is UpdateStatusDto.CanaryAnalysis or UpdateStatusDto.CanaryPromoted;

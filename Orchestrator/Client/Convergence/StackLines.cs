@@ -43,6 +43,7 @@ internal static class StackLines
                 RolloutPhase.Converged => snapshot.IsJob ? " completed" : ", converged",
                 _ when snapshot.UpdateState == "rollback_started" => $", rolling back: {snapshot.UpdateMessage}",
                 _ when snapshot.WaitsForJob || snapshot.IsAnalyzed => $", {snapshot.UpdateMessage}", // job or canary
+                _ when snapshot.KeepsOldTask => $", {snapshot.UpdateMessage}",
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))

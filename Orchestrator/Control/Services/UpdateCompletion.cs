@@ -91,6 +91,18 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
             return status.WithMessage($"{done}: {status.Message}", UpdateReason.CanaryPromoted);
         if (isAutomaticRollback) // keep the explanation of why the update failed
             return status.WithMessage($"{done}: {status.Message}");
-        return status.WithMessage(done);
+        return status.WithMessage(done + DescribeKeptTasks());
+    }
+
+    /// <summary>A global service's old task is replaced only once its node accepts new tasks again.</summary>
+    private string DescribeKeptTasks()
+    {
+        var nodes = plan.Active.Where(task => Update.IsOutdated(task) && !Restarts.IsFinal(plan.State, task))
+            .Select(task => plan.State.Node(task.PinnedNode)).OfType<Node>().Where(node => node.IsReady).ToList();
+        if (nodes is not [var first, ..])
+            return "";
+        var reason = first.IsOutdated ? first.OutdatedReason : "accepts no new tasks";
+        var where = nodes.Count == 1 ? "1 node" : $"{nodes.Count} nodes";
+        return $", but left the old task on {where}: node {first.Description.Hostname} {reason}";
     }
 }

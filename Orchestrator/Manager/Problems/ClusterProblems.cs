@@ -10,13 +10,16 @@ internal static class ClusterProblems
     public static ImmutableArray<Problem> Of(StateSnapshot state, GroupStatus group, DateTimeOffset now)
     {
         state = state.AllNamespaces;
+        // Other problems would describe the state before the upgrade, and their fixes would be refused.
+        if (UpgradeProblems.OfMigration(state, group) is { } migration)
+            return [migration];
         IEnumerable<Problem>[] parts =
         [
             NodeProblems.Of(state, group), new ServiceProblems(state, now).All(), RolloutProblems.Of(state, now),
             RouteProblems.Of(state, now), ImageProblems.Of(state), CredentialProblems.Of(state, now),
             CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now), TrafficProblems.Of(state),
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
-            UpgradeProblems.Of(state, group),
+            UpgradeProblems.OfNodes(state),
         ];
         var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();
         return [.. InOrder(ProblemCauses.Link(state, problems))];

@@ -6,22 +6,18 @@ namespace Orchestrator.Manager.Upgrades;
 /// <summary>Reports what waits for an upgrade. Pure.</summary>
 internal static class UpgradeProblems
 {
-    public static IEnumerable<Problem> Of(StateSnapshot state, GroupStatus group)
-    {
-        if (MigrationBarrier.IsOpen(state))
-            return state.Nodes.Values.Where(node => node is { IsReady: true, IsOutdated: true }).Select(OfNode);
-        // The stored versions of the nodes are not updated before the migration, so they are not reported.
-        // Without a quorum, a manager that has restarted may only lack the entries that raised the format.
-        return group.FaultTolerance >= 0 && MigrationBarrier.DescribeWait(group, state) is { } wayForward
-            ?
-            [
-                new(ProblemKind.Outdated, "cluster", new(Severity.Error, "managers",
-                    "the state of an older version has not been migrated yet",
-                    "nothing can be changed, failed tasks are not replaced, and nodes and tasks are shown as they "
-                    + "were before the upgrade", wayForward)),
-            ]
-            : [];
-    }
+    /// <summary>Null without a quorum: a restarted manager may then lack the entries that raised the format.</summary>
+    public static Problem? OfMigration(StateSnapshot state, GroupStatus group) =>
+        group.FaultTolerance >= 0 && MigrationBarrier.DescribeWait(group, state) is { } wayForward
+            ? new(ProblemKind.Outdated, "cluster", new(Severity.Error, "managers",
+                "the state of an older version has not been migrated yet",
+                "nothing can be changed, failed tasks and lost nodes are not replaced, and nodes and tasks are shown "
+                + "as they were before the upgrade", wayForward))
+            : null;
+
+    /// <summary>The stored versions of the nodes are not updated before the migration.</summary>
+    public static IEnumerable<Problem> OfNodes(StateSnapshot state) => state.Nodes.Values
+        .Where(node => node is { IsReady: true, IsOutdated: true } && MigrationBarrier.IsOpen(state)).Select(OfNode);
 
     private static Problem OfNode(Node node) => Problem.Of(ProblemKind.Outdated, node, new(Severity.Warn, "nodes",
         $"node {node.Description.Hostname} runs swarmnet {node.Description.DaemonVersion}, which is outdated",

@@ -55,7 +55,8 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         };
         var nodeEvents = filter.RequeueOn | RequeueEvents.Volumes | RequeueEvents.NodeLabels;
         var requeueOn = volume.Nodes.Length > 1 ? RequeueEvents.All : nodeEvents;
-        return new($"{volume}, which {why}; or {volume.RelocationAdvice}", requeueOn);
+        var canRelocate = candidate.Node is not { IsOutdated: true, IsDown: false }; // moves and resets are refused
+        return new($"{volume}, which {why}{(canRelocate ? $"; or {volume.RelocationAdvice}" : "")}", requeueOn);
     }
 
     /// <summary>Advice on bringing data from two nodes to one. Data on a lost node cannot be moved.</summary>

@@ -34,7 +34,8 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
             await MigrationBarrier.WaitAsync(manager.Store, deadline.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        if (!IsRead(http))
+        // A dry run applies its changes to a copy of the state, which is not migrated either.
+        if (!IsRead(http) || http.RequiredPermission() is { Verb: Verb.Plan or Verb.Rollback })
             ClusterFormat.Require(manager, UpgradeGate.OldestWritableFormat);
     }
 

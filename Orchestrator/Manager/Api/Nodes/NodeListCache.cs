@@ -3,6 +3,7 @@ using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
@@ -17,7 +18,8 @@ internal sealed class NodeListCache
         if (cached is not null && ReferenceEquals(cached.Nodes, state.Nodes)
             && ReferenceEquals(cached.Trust, trust) && cached.Group.IsSameAs(group))
             return cached.Body;
-        IReadOnlyList<NodeDto> list = [.. state.Nodes.Values.Select(new NodeMapper(trust, group).ToDto)];
+        var mapper = new NodeMapper(trust, group) { HasCurrentVersions = MigrationBarrier.IsOpen(state) };
+        IReadOnlyList<NodeDto> list = [.. state.Nodes.Values.Select(mapper.ToDto)];
         using var buffer = new PoolingArrayBufferWriter<byte>();
         Respond.Write(buffer, list, WireJson.Default.IReadOnlyListNodeDto);
         var body = buffer.WrittenMemory.ToArray();

@@ -10,6 +10,9 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
 {
     private const string OverlayPlugin = "Network/overlay";
 
+    /// <summary>False until the state is migrated: the nodes' versions are those from before the upgrade.</summary>
+    public bool HasCurrentVersions { get; init; } = true;
+
     public NodeDto ToDto(Node node) => new()
     {
         Id = node.Id.Value,
@@ -27,11 +30,11 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         ManagerStatus = group.MemberOf(node.Id) is { } member ? GroupMapper.Status(group, member) : null,
     };
 
-    private static string MessageOf(Node node) => node switch
+    private string MessageOf(Node node) => node switch
     {
         { Status.Message: { Length: > 0 } message } => message,
         { Description.RuntimeError: { Length: > 0 } error } => error,
-        { IsOutdated: true } => $"the node {node.OutdatedReason}",
+        { IsOutdated: true } when HasCurrentVersions => $"the node {node.OutdatedReason}",
         _ when node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason) =>
             $"the disk is full, so the node takes no new tasks: {reason}",
         _ when MemoryPressure.Of(node) is { } pressure =>

@@ -3,6 +3,7 @@ using Orchestrator.Control.Nodes;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Scheduling;
+using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
@@ -36,6 +37,8 @@ internal static class NodeWrites
             {
                 Spec = Draining.AfterUpdate(node.Spec, spec), Meta = node.Meta.Touched(manager.Time.GetUtcNow()),
             };
+            if (Draining.MoveRequestOf(next) is { } request && request != Draining.MoveRequestOf(node))
+                OutdatedNodeGuard.Require([node], "a drain that moves volumes");
             if (node.Spec.Role != spec.Role)
                 manager.Require(new Permission(Verb.Update, "node-role"), "a manager holds all secrets and the quorum");
             var isPromoted = node.Spec.Role != NodeRole.Manager && spec.Role == NodeRole.Manager;
