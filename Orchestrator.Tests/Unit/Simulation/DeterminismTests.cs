@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "e183a59a8728f57db134255505cb156917fa339723610dc3fa441c71edd19b90";
+    private const string Fingerprint = "4e4012b8df5a106d2d0fafb480ceed59a54c2d64d96a52bbb6e591a67b6cfa97";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -1,5 +1,6 @@
 using System.Text;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Upgrades;
 using Orchestrator.Raft;
 using Orchestrator.Tests.Unit.Rules;
 using Orchestrator.Tests.Unit.Serialization;
@@ -8,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Store;
 
 /// <summary>
 /// Log and snapshot records change only with the format number, so another version reads them correctly or stops.
-/// <c>REWRITE=1</c> regenerates the recorded shape, but only for a new format number.
+/// <c>REWRITE=1</c> regenerates the recorded shape, but only for a format that no release has written.
 /// </summary>
 public sealed class LogShapeTests
 {
@@ -18,12 +19,14 @@ public sealed class LogShapeTests
     private static readonly string Formats =
         $"transaction {Transaction.CurrentFormat}, snapshot {SerializedState.CurrentFormat}";
 
+    private static bool IsUnreleased => Transaction.CurrentFormat > UpgradeGate.OldestWritableFormat;
+
     [Test]
     public void The_records_of_a_format_never_change()
     {
         var shape = $"{Formats}\n{ShapeOf(typeof(Transaction), typeof(SerializedState), typeof(SerializedSessions))}";
         var recorded = File.Exists(Recorded) ? File.ReadAllText(Recorded) : "";
-        if (Environment.GetEnvironmentVariable("REWRITE") == "1" && recorded.Split('\n')[0] != Formats)
+        if (Environment.GetEnvironmentVariable("REWRITE") == "1" && IsUnreleased)
             File.WriteAllText(Recorded, recorded = shape);
         Assert.That(recorded, Is.EqualTo(shape), "a record of the log has changed: raise Formats.Current, "
             + "see that the lower ones are still read, then run this test with REWRITE=1");

@@ -5,6 +5,9 @@ public static class LabelNames
 {
     public const string Prefix = "swarmnet.";
 
+    /// <summary>On a service. See <see cref="Model.DataDefaults"/>.</summary>
+    public const string Semantics = "swarmnet.semantics";
+
     // Cluster labels.
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";

@@ -12,7 +12,8 @@ public static class LabelWarnings
     private const int MaxWarnings = 20;
     private const int MaxNameLength = 64;
 
-    private static IEnumerable<string> ServiceLabels => ServiceOptions.All.Select(option => option.Label);
+    private static IEnumerable<string> ServiceLabels =>
+        ServiceOptions.All.Select(option => option.Label).Append(LabelNames.Semantics);
 
     private static IEnumerable<string> ClusterLabels =>
     [

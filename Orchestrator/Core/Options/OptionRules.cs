@@ -8,6 +8,8 @@ public static class OptionRules
     /// <returns>the first error, or null if all options are valid</returns>
     public static string? Validate(ServiceSpec spec)
     {
+        if (DataDefaults.Validate(spec) is { } problem)
+            return problem;
         if (!HasOption(spec.Labels) && !HasOption(spec.Template.Container.Labels))
             return null;
         foreach (var option in ServiceOptions.All)

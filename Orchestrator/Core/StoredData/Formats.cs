@@ -31,5 +31,5 @@ public static class Formats
 
     /// <summary>The newest format. Raise it for every new kind or field: an older manager would skip an unknown field,
     /// and its state would diverge. Lower formats stay readable.</summary>
-    public const int Current = 19;
+    public const int Current = 20;
 }

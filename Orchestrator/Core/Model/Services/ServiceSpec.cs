@@ -32,6 +32,10 @@ public sealed record ServiceSpec
     /// <summary>Whether the <see cref="DefaultOrder"/> of updates may be start-first. Managers set this when a service
     /// is created, so older records keep stop-first. Not part of the API.</summary>
     [Key(10)] public bool HasAutomaticOrder { get; init; }
+
+    /// <summary>Whether the service gets the data defaults that would change a running one, such as its placement or
+    /// host name. Managers set this when a service is created. Not part of the API.</summary>
+    [Key(11)] public bool HasDataDefaults { get; init; }
 }
 
 /// <summary>The part of a spec that describes each task. Changing it creates a new template revision.</summary>

@@ -5,6 +5,7 @@ using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
@@ -52,7 +53,10 @@ internal static class ServiceWrites
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
-        spec = spec with { Namespace = manager.Namespace, HasAutomaticOrder = true };
+        spec = spec with
+        {
+            Namespace = manager.Namespace, HasAutomaticOrder = true, HasDataDefaults = manager.State.AllowsNewFields(),
+        };
         SpecValidator.Check(spec);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
         spec = GeneratedTags.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
@@ -252,7 +256,7 @@ internal static class ServiceWrites
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(spec, old.Spec);
-        spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder };
+        spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasDataDefaults = old.Spec.HasDataDefaults };
         var shown = DefaultsMapper.FilledSpecOf(state, old, userAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
