@@ -13,6 +13,7 @@ public sealed class ComposeVolumeTests
 {
     private const string Deploy = "stack deploy -d --resolve-image never shop";
     private const string Key = "x-swarmnet-semantics: compose";
+    private const string Swarm = "x-swarmnet-semantics: swarm";
     private const string Shared = "image: app, volumes: ['data:/data'], deploy: {replicas: 3}";
 
     private CommandCluster _commands = null!;
@@ -84,6 +85,19 @@ public sealed class ComposeVolumeTests
         await DeployAsync(Shared, "");
         Assert.That(await DeployAsync(Shared), Does.Contain("keep their separate copies of volume shop_data on a, b, c"));
         Assert.That(_commands.NodesOf("app").Order(), Is.EqualTo("abc"));
+    }
+
+    [Test]
+    public async Task Stating_swarm_labels_the_services_and_replaces_no_task()
+    {
+        await DeployAsync("image: app", "");
+        var tasks = _commands.Cluster.State.Tasks.Keys.ToList();
+        foreach (var key in (string[])[Swarm, ""])
+        {
+            await DeployAsync("image: app", key);
+            Assert.That(DataDefaults.ApplyTo(_commands.Cluster.State.Service(_commands.IdOf("app"))!.Spec), Is.EqualTo(key != Swarm));
+            Assert.That(_commands.Cluster.State.Tasks.Keys, Is.EqualTo(tasks));
+        }
     }
 
     [Test]

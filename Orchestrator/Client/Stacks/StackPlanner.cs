@@ -67,6 +67,7 @@ public static class StackPlanner
         var stack = new Stack(root, new StackNaming(input.Name), project, services)
         {
             Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed, IsBuildLeft = input.IsBuildLeft,
+            Semantics = semantics,
         };
         root.ReportUnknownKeys();
         var enabled = services.Enabled;

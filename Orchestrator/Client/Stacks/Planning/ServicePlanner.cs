@@ -1,3 +1,4 @@
+using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -17,6 +18,8 @@ internal static class ServicePlanner
         var restart = new ServiceRestart(service, deployment, stack.Services.OneShots.Contains(key), stack.IsCompose);
         var labels = order.Labels().Concat(connections.Labels).Concat(options).Concat(restart.Labels())
             .Concat(ServicePostStart.Labels(service, deployment, stack));
+        if (stack.Semantics == Semantics.Swarm)
+            labels = labels.Append(KeyValuePair.Create(LabelNames.Semantics, DataDefaults.Swarm));
         var spec = new ServiceSpecDto
         {
             Name = stack.Naming.HostNameOf(key),

@@ -13,6 +13,8 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
     /// <inheritdoc cref="ProjectSources.IsCompose"/>
     public bool IsCompose => Project.IsCompose;
 
+    public required Semantics Semantics { get; init; }
+
     public ServiceSelection Services { get; } = services;
 
     public StackNetworks Networks { get; } = new(root, naming, project.IsCompose);
