@@ -1,0 +1,47 @@
+using Orchestrator.Core.Guesses;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+public sealed class DatabaseServersTests
+{
+    private const string Entrypoint = "docker-entrypoint.sh";
+
+    [TestCase(Entrypoint, "postgres", true)]
+    [TestCase(Entrypoint, "-c|max_connections=9", true)]
+    [TestCase("/wrapper.sh", "postgres|-c|fsync=on", true)]
+    [TestCase("tini|--|docker-entrypoint.sh", "postgres", true)]
+    [TestCase(Entrypoint, "sh|-c|chown postgres /x && exec gosu postgres postgres", true)]
+    [TestCase("", "/bin/sh|-c|TZ=UTC docker-entrypoint.sh postgres", true)]
+    [TestCase(Entrypoint, "/backup.sh", false)]
+    [TestCase(Entrypoint, "/backup.sh|postgres", false)]
+    [TestCase("/entrypoint.sh", "", false)]
+    [TestCase("pg_dump", "postgres", false)]
+    [TestCase(Entrypoint, "gosu|postgres|pg_basebackup|-D|/backup", false)]
+    [TestCase(Entrypoint, "sh|-c|while true; do pg_dump -U postgres postgres; sleep 9; done", false)]
+    [TestCase(Entrypoint, "postgres|--version", false)]
+    public void An_image_built_from_postgres_is_a_server_only_if_its_command_starts_one(
+        string entrypoint, string cmd, bool isServer)
+    {
+        var kind = DatabaseServers.KindOf("shop/db:1", Words(entrypoint), Words(cmd), ["PG_MAJOR=17"], []);
+        Assert.That(kind, Is.EqualTo(isServer ? DatabaseKind.Postgres : DatabaseKind.None));
+    }
+
+    [TestCase("postgres:17", "", "/other", DatabaseKind.Postgres)]
+    [TestCase("postgres:17", "pg_dump", "/var/lib/postgresql/data", DatabaseKind.None)]
+    [TestCase("shop/db", "", "/var/lib/postgresql/data/", DatabaseKind.Postgres)]
+    [TestCase("shop/db", "--skip-name-resolve", "/var/lib/mysql", DatabaseKind.MySql)]
+    [TestCase("shop/db", "mariadbd", "/srv", DatabaseKind.MySql)]
+    [TestCase("shop/db", "", "/data/db", DatabaseKind.MongoDb)]
+    [TestCase("redis:7", "redis-server|--save|1|1", "/data", DatabaseKind.Redis)]
+    [TestCase("shop/migrate", "postgres", "/migrations", DatabaseKind.None)]
+    [TestCase("wordpress", "", "/var/www/html", DatabaseKind.None)]
+    public void A_spec_is_recognized_by_its_name_command_or_data_directory(
+        string image, string args, string target, DatabaseKind expected)
+    {
+        Mount mount = new() { Type = MountType.Volume, Source = "data", Target = target };
+        ContainerSpec container = new() { Image = image, Args = [.. Words(args)], Mounts = [mount] };
+        Assert.That(DatabaseServers.KindOf(container), Is.EqualTo(expected));
+    }
+
+    private static string[] Words(string text) => text.Split('|', StringSplitOptions.RemoveEmptyEntries);
+}

@@ -1,0 +1,96 @@
+using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Core.Guesses;
+
+/// <summary>Recognizes the database server that a container runs, whatever its image is named. A tool in a database's
+/// image, such as a backup script, is no server. Pure.</summary>
+public static class DatabaseServers
+{
+    /// <summary>Without a command, a spec is taken to run the server of its image's name or its data directory. Only
+    /// the image's configuration can tell such a server from a backup script.</summary>
+    public static DatabaseKind KindOf(ContainerSpec container) => KindOf(
+        container.Image, container.Command, container.Args, container.Env,
+        container.Mounts.Where(mount => !mount.ReadOnly).Select(mount => mount.Target));
+
+    /// <summary>For a container's effective configuration, which includes that of its image.</summary>
+    /// <param name="paths">the image's <c>VOLUME</c> paths, and the targets of writable mounts</param>
+    public static DatabaseKind KindOf(
+        string image, IEnumerable<string> entrypoint, IEnumerable<string> cmd, IEnumerable<string> env,
+        IEnumerable<string> paths)
+    {
+        string[] words = [.. entrypoint.Concat(cmd).Where(word => word.Length > 0)];
+        if (words is [.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _])
+            return DatabaseKind.None;
+        var family = FamilyOf(image, env, paths);
+        // An entrypoint script of any name usually ends by executing the command.
+        var isWrapped = entrypoint.LastOrDefault() is not { } last || last.Contains('/') || last.Contains('.');
+        if (isWrapped && cmd.FirstOrDefault() is { } first && ServerNamed(first) is var server
+            && server != DatabaseKind.None && (server == family || server != DatabaseKind.Postgres))
+            return server; // "postgres" is also a common name of users, hosts and drivers
+        return StartedBy(words, family);
+    }
+
+    /// <summary>The database whose files or programs the container has, even if it runs no server.</summary>
+    public static DatabaseKind FamilyOf(string image, IEnumerable<string> env, IEnumerable<string> paths) =>
+        env.Select(entry => SetByImageOf(entry.Split('=')[0])).Prepend(DatabaseImages.KindOf(image))
+            .Concat(paths.Select(path => StoredAt(MountSources.Normalize(path))))
+            .FirstOrDefault(kind => kind != DatabaseKind.None);
+
+    private static DatabaseKind StartedBy(ReadOnlySpan<string> words, DatabaseKind family) => words switch
+    {
+        // Without arguments, or with only flags, the entrypoint of a database's image runs the server.
+        [] or [['-', _, ..], ..] => family,
+        [var program, .. var rest] => (Path.GetFileName(program), rest.ToArray()) switch
+        {
+            ("sh" or "ash" or "bash" or "dash", [['-', .., 'c'], var script, ..]) => StartedByScript(script, family),
+            ("sh" or "ash" or "bash" or "dash" or "exec" or "env", [not ['-', ..], ..]) => StartedBy(rest, family),
+            ("tini" or "dumb-init", var after) when Array.IndexOf(after, "--") is var end && after.Length > end + 1 =>
+                StartedBy(rest[(end + 1)..], family),
+            ("gosu" or "su-exec", [_, _, ..]) => StartedBy(rest[1..], family),
+            ("docker-entrypoint.sh", _) => StartedBy(rest, family),
+            (_, [_, ..]) when program.Contains('=') => StartedBy(rest, family),
+            (_, [not ['-', ..], ..]) when program.Contains("entrypoint", StringComparison.Ordinal) =>
+                StartedBy(rest, family),
+            ("run.sh", _) when program.StartsWith("/opt/bitnami/scripts/", StringComparison.Ordinal) => family,
+            _ => ServerNamed(program) is var server && IsPlausible(server, family, rest) ? server : DatabaseKind.None,
+        },
+    };
+
+    private static bool IsPlausible(DatabaseKind server, DatabaseKind family, ReadOnlySpan<string> arguments) =>
+        server != DatabaseKind.Postgres || server == family || arguments.Contains("-D");
+
+    private static DatabaseKind StartedByScript(string script, DatabaseKind family) => script
+        .Replace("\\\n", " ", StringComparison.Ordinal).Split(';', '&', '|', '\n')
+        .Select(command => command.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
+        .Where(words => words is [not ['-', ..], ..] and not [.., "--version" or "-V" or "--help"])
+        .Select(words => StartedBy(words, family))
+        .FirstOrDefault(kind => kind != DatabaseKind.None);
+
+    private static DatabaseKind ServerNamed(string program) => Path.GetFileName(program) switch
+    {
+        "postgres" or "patroni" => DatabaseKind.Postgres,
+        "mysqld" or "mysqld_safe" or "mariadbd" or "mariadbd-safe" => DatabaseKind.MySql,
+        "mongod" => DatabaseKind.MongoDb,
+        "redis-server" or "valkey-server" => DatabaseKind.Redis,
+        _ => DatabaseKind.None,
+    };
+
+    private static DatabaseKind SetByImageOf(string variable) => variable switch
+    {
+        "PG_MAJOR" or "PGDATA" => DatabaseKind.Postgres,
+        "MYSQL_MAJOR" or "MARIADB_VERSION" => DatabaseKind.MySql,
+        "MONGO_MAJOR" => DatabaseKind.MongoDb,
+        _ => DatabaseKind.None,
+    };
+
+    private static DatabaseKind StoredAt(string path) => path switch
+    {
+        "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/postgresql/18/docker"
+            or "/home/postgres/pgdata" or "/home/postgres/pgdata/data" or "/bitnami/postgresql" =>
+            DatabaseKind.Postgres,
+        "/var/lib/mysql" or "/bitnami/mysql" or "/bitnami/mariadb" => DatabaseKind.MySql,
+        "/data/db" or "/bitnami/mongodb" => DatabaseKind.MongoDb,
+        _ => DatabaseKind.None,
+    };
+}
