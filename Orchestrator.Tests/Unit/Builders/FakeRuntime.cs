@@ -29,6 +29,9 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     /// <summary>A notice reported for every prepared task; empty for none.</summary>
     public string Notice { get; set; } = "";
 
+    /// <summary>The claim that an inspection finds; a listing has none.</summary>
+    public WriterClaim? Claim { get; set; }
+
     /// <summary>Supplies the results of commands executed in containers.</summary>
     public Func<string, ExecResult> Answer { get; set; } = static _ => new ExecResult(0, "");
 
@@ -150,7 +153,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct)
     {
         await CallAsync($"inspect {containerId}", ct);
-        return _containers.GetValueOrDefault(containerId);
+        return _containers.TryGetValue(containerId, out var found) ? found with { Claim = Claim } : null;
     }
 
     public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "4e4012b8df5a106d2d0fafb480ceed59a54c2d64d96a52bbb6e591a67b6cfa97";
+    private const string Fingerprint = "2e1d4232b4f4137f0139ba5f9d7fbfd23fba07ef29a5446d3637363e81ae5c28";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

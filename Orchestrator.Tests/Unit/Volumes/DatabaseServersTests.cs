@@ -16,6 +16,8 @@ public sealed class DatabaseServersTests
     [TestCase(Entrypoint, "/backup.sh|postgres", false)]
     [TestCase("/entrypoint.sh", "", false)]
     [TestCase("pg_dump", "postgres", false)]
+    [TestCase("/usr/bin/pg_dump", "postgres", false)]
+    [TestCase("/bin/sh", "postgres", false)]
     [TestCase(Entrypoint, "gosu|postgres|pg_basebackup|-D|/backup", false)]
     [TestCase(Entrypoint, "sh|-c|while true; do pg_dump -U postgres postgres; sleep 9; done", false)]
     [TestCase(Entrypoint, "postgres|--version", false)]

@@ -24,6 +24,9 @@ internal sealed class VolumeCluster
 
     public StateSnapshot State => Plane.State;
 
+    /// <summary>The claim that a node finds in a container that it has created.</summary>
+    public Func<ContainerSpec, WriterClaim?> ClaimOf { get; set; } = _ => null;
+
     /// <summary><c>data a</c>, <c>data b stale</c></summary>
     public string[] Copies => [.. State.Volumes.Values.Select(copy => $"{copy.Name} {copy.NodeId}{(copy.IsStale ? " stale" : "")}")];
 
@@ -136,6 +139,7 @@ internal sealed class VolumeCluster
                 if (mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) is { } id)
                     AddToEngine(task.NodeId!.Value.Value, mount.Source, id);
         var status = new TaskStatus { State = state, Timestamp = Plane.Now, Container = state == TaskState.Rejected ? null : new() };
+        status = status with { Claim = task.Status.Claim ?? ClaimOf(State.SpecOf(task).Template.Container) };
         Plane.Apply([.. StatusDecision.Decide(State, [new(task.NodeId!.Value, new() { TaskId = task.Id, Status = status })], Plane.Now)]);
     }
 

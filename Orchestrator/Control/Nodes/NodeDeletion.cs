@@ -1,4 +1,5 @@
 using Orchestrator.Control.Pods;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
@@ -17,9 +18,12 @@ public static class NodeDeletion
             return $"node {node.Id} is not down and can't be removed: its state is still unknown. "
                 + $"Wait until it is down{OrForce}";
         if (isHostOff)
-            running = node.Status.HasNoDaemon ? [] : [.. running.Where(task => !PodIdentity.AwaitsNode(state, task))];
+            running = node.Status.HasNoDaemon ? [] : [.. running.Where(task => !NodeEviction.AwaitsNode(state, task))];
         if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
             return $"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
+                + $"Bring the node back{OrForce}";
+        if (running.FirstOrDefault(task => SharedDatabases.AwaitsNode(state, task)) is { } database)
+            return $"node {node.Id} may still be running {state.NameOf(database)}, a database on shared storage. "
                 + $"Bring the node back{OrForce}";
         if (running.FirstOrDefault(task => NodeEviction.MayStillRun(state, task)) is { } exclusive)
             return $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "

@@ -37,11 +37,15 @@ public static class NodeEviction
     /// <summary>Whether a task that must never run twice may still run, because its down node is not fenced.</summary>
     public static bool MayStillRun(StateSnapshot state, ServiceTask task)
     {
-        if (PodIdentity.AwaitsNode(state, task)) // a StatefulSet pod waits until its node returns or is removed
+        if (AwaitsNode(state, task))
             return true;
         var isUnfenced = state.Node(task.NodeId) is { Status: { State: NodeState.Down, IsFenced: false } };
         return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
     }
+
+    /// <summary>The task may still run until its down node returns or is removed, because no fence stops it.</summary>
+    public static bool AwaitsNode(StateSnapshot state, ServiceTask task) =>
+        PodIdentity.AwaitsNode(state, task) || SharedDatabases.AwaitsNode(state, task);
 
     /// <summary>The lost node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)

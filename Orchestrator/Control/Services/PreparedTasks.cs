@@ -13,6 +13,8 @@ internal sealed class PreparedTasks(TaskPlan plan, UpdateProgress progress)
 {
     private WriterGate Writers => field ??= new(plan.State, plan.Tasks);
 
+    private UnreportedClaims Unreported => field ??= new(plan.State, plan.Tasks);
+
     public void Start()
     {
         var prepared = plan.Active.Where(task => task.Desired == TaskState.Ready).ToList();
@@ -42,6 +44,8 @@ internal sealed class PreparedTasks(TaskPlan plan, UpdateProgress progress)
     private void StartIfDue(ServiceTask task, ServiceTask? after)
     {
         if (task.Restart is { } restart && !plan.IsDue(restart.NotBefore))
+            return;
+        if (Unreported.Delay(task))
             return;
         var isSingleWriter = progress.Update.IsSingleWriter(task);
         if (isSingleWriter && Writers.Blocks(task, after))

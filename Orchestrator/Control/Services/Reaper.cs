@@ -1,4 +1,4 @@
-using Orchestrator.Control.Pods;
+using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Volumes;
@@ -62,13 +62,13 @@ internal static class Reaper
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
 
     /// <summary>Whether the task's node has been down for too long. Exempt are tasks that are kept until a replacement
-    /// takes over, and StatefulSet pods that wait for their node to return.</summary>
+    /// takes over, and those that wait for their node to return.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
         if (task.Status.State.IsTerminal() || plan.IsHidden(task))
             return false;
         if (plan.State.Node(task.NodeId) is not { Status: { State: NodeState.Down } status }
-            || PodIdentity.AwaitsNode(plan.State, task))
+            || NodeEviction.AwaitsNode(plan.State, task))
             return false;
         var timeout = Defaults.OrphanAfter;
         if (task.IsDesiredToRun() && plan.State.Service(task.ServiceId) is { } service)

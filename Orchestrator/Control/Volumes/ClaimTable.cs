@@ -17,10 +17,12 @@ internal sealed class ClaimTable(StateSnapshot state, ImmutableArray<ServiceTask
     /// <summary>Whether the task's node must be known before it may start. A rival of a declared claim may appear at
     /// any time, whereas admission keeps most rivals of default claims out.</summary>
     public bool MayBeContested(ServiceTask task) =>
-        RequestOf(task).Any(files => files.Claim.IsDeclared || RivalsOf(task, files).Any());
+        RequestOf(task).Any(files => files.Claim.IsDeclared || RivalsOf(task, files).Any())
+        || UnpreparedWritersAgainst(task).Any();
 
     public IEnumerable<ServiceTask> HoldersAgainst(ServiceTask task) =>
-        LocalRivalsOf(task).Where(rival => WriterGate.MayRun(rival) || _granted.Contains(rival.Id));
+        LocalRivalsOf(task).Where(rival => WriterGate.MayRun(rival) || _granted.Contains(rival.Id))
+            .Concat(UnpreparedWritersAgainst(task));
 
     /// <summary>Records that the task may start.</summary>
     /// <returns>the other services' tasks to which a concurrent decision could grant the same files</returns>
@@ -29,6 +31,17 @@ internal sealed class ClaimTable(StateSnapshot state, ImmutableArray<ServiceTask
         _granted.Add(task.Id);
         return LocalRivalsOf(task).Where(rival => rival.ServiceId != task.ServiceId && !rival.MayStart);
     }
+
+    /// <summary>A task that was allowed to start before its service had a rival may turn out to be a server. One that
+    /// is stuck does not count, because it may wait for this task.</summary>
+    private IEnumerable<ServiceTask> UnpreparedWritersAgainst(ServiceTask task) =>
+        from files in RequestOf(task)
+        where files.Claim.Scope == ClaimScope.All
+        from other in TasksOfOtherServices()
+        where other is { MayStart: true, Status.Error: "" } && UnreportedClaims.MayFollow(state, other)
+            && UnreportedClaims.Uses(state.SpecOf(other), files.Volume.Length > 0 ? files.Volume : files.Location)
+            && MayRunOn(other, state.Node(task.NodeId))
+        select other;
 
     private IEnumerable<ServiceTask> LocalRivalsOf(ServiceTask task) =>
         from files in RequestOf(task)

@@ -12,14 +12,20 @@ public sealed record ClaimedFiles(string Location, WriterClaim Claim, bool IsRem
 
     /// <summary>Nodes may differ in what a volume plugin gives them, so only the user can claim that it is shared.
     /// </summary>
-    public bool SpansNodes => IsRemote && Claim.IsDeclared;
+    public bool SpansNodes => IsRemote && (Claim.IsDeclared || IsServerOnFileShare);
+
+    private bool IsServerOnFileShare { get; init; }
 
     /// <summary>Templates in the result are not expanded.</summary>
     public static IEnumerable<ClaimedFiles> Of(ServiceSpec spec, IEnumerable<WriterClaim> claims) =>
         from claim in claims
         where claim.Scope >= ClaimScope.Service
         from mount in SingleWriter.MountsOf(spec.Template, claim)
-        select Of(spec.Namespace, mount, claim);
+        select Of(spec.Namespace, mount, claim) with
+        {
+            IsServerOnFileShare = spec.HasDataDefaults && claim.Server != DatabaseKind.None
+                && VolumeDrivers.IsFileShare(mount.Volume?.Driver),
+        };
 
     public static ClaimedFiles Of(string ns, Mount mount, WriterClaim claim)
     {

@@ -66,7 +66,7 @@ public sealed class WriterGate
 
     /// <returns>a predecessor that may still write; null if there is none</returns>
     /// <remarks>A task on a down or removed node is assumed to have ended. The exceptions are the tasks of exclusive
-    /// services and of StatefulSets, which must never run twice.</remarks>
+    /// services, of StatefulSets and of databases on shared storage, which must never run twice.</remarks>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? ignored = null) => _mayRunBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != ignored?.Id).Concat(ConflictingWriters(task))
         .Concat(_claims.HoldersAgainst(task))
@@ -125,7 +125,7 @@ public sealed class WriterGate
         from task in state.TasksOf(job.Id).Values
         select task;
 
-    private static string SourceOf(string ns, Mount mount) =>
+    internal static string SourceOf(string ns, Mount mount) =>
         MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
 
     private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task) =>

@@ -24,11 +24,33 @@ public static class DatabaseServers
             return DatabaseKind.None;
         var family = FamilyOf(image, env, paths);
         // An entrypoint script of any name usually ends by executing the command.
-        var isWrapped = entrypoint.LastOrDefault() is not { } last || last.Contains('/') || last.Contains('.');
+        var isWrapped = entrypoint.LastOrDefault() is not { } last || IsScript(last);
         if (isWrapped && cmd.FirstOrDefault() is { } first && ServerNamed(first) is var server
             && server != DatabaseKind.None && (server == family || server != DatabaseKind.Postgres))
             return server; // "postgres" is also a common name of users, hosts and drivers
         return StartedBy(words, family);
+    }
+
+    /// <summary>The claim that a container needs. An unknown command may be a script that starts the server, or a tool
+    /// that runs beside the server of another service. It therefore excludes only its own service's replicas.</summary>
+    /// <param name="container">the effective configuration, with the image's volumes among the mounts</param>
+    /// <returns>null for a container without a server or a data directory</returns>
+    public static WriterClaim? ClaimOf(ContainerSpec container)
+    {
+        var server = KindOf(container);
+        // Other programs use /data/db too.
+        var paths = WritableMounts.Of(container).Select(mount => mount.Target).Where(path => path != "/data/db");
+        var kind = server == DatabaseKind.None ? FamilyOf(container.Image, container.Env, paths) : server;
+        if (kind == DatabaseKind.None)
+            return null;
+        var words = container with { Args = [.. container.Args.SelectMany(script => script.Split(' '))] };
+        if (kind == DatabaseKind.Redis || DataDirectory.Of(words, kind) is not { } data)
+            return server == DatabaseKind.None ? null : new() { Scope = ClaimScope.Replica, Server = server };
+        return new()
+        {
+            Target = MountSources.Normalize(data.Mount.Target), Path = data.Path, IsPathAssumed = data.IsAssumed,
+            Scope = server == DatabaseKind.None ? ClaimScope.Service : ClaimScope.All, Server = server,
+        };
     }
 
     /// <summary>The database whose files or programs the container has, even if it runs no server.</summary>
@@ -44,7 +66,8 @@ public static class DatabaseServers
         [var program, .. var rest] => (Path.GetFileName(program), rest.ToArray()) switch
         {
             ("sh" or "ash" or "bash" or "dash", [['-', .., 'c'], var script, ..]) => StartedByScript(script, family),
-            ("sh" or "ash" or "bash" or "dash" or "exec" or "env", [not ['-', ..], ..]) => StartedBy(rest, family),
+            ("sh" or "ash" or "bash" or "dash", [var file, ..]) when IsScript(file) => StartedBy(rest, family),
+            ("exec" or "env", [not ['-', ..], ..]) => StartedBy(rest, family),
             ("tini" or "dumb-init", var after) when Array.IndexOf(after, "--") is var end && after.Length > end + 1 =>
                 StartedBy(rest[(end + 1)..], family),
             ("gosu" or "su-exec", [_, _, ..]) => StartedBy(rest[1..], family),
@@ -56,6 +79,11 @@ public static class DatabaseServers
             _ => ServerNamed(program) is var server && IsPlausible(server, family, rest) ? server : DatabaseKind.None,
         },
     };
+
+    /// <summary>Unlike an installed program, such as <c>pg_dump</c>, whose argument may be named as a server.</summary>
+    private static bool IsScript(string program) => program.EndsWith(".sh", StringComparison.Ordinal)
+        || program.Contains("entrypoint", StringComparison.Ordinal)
+        || program.Split('/') is [_, _, ..] and not (["", "bin", ..] or ["", "usr", "bin" or "lib", ..]);
 
     private static bool IsPlausible(DatabaseKind server, DatabaseKind family, ReadOnlySpan<string> arguments) =>
         server != DatabaseKind.Postgres || server == family || arguments.Contains("-D");

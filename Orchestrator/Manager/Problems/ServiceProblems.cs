@@ -22,6 +22,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>Limits the scheduling diagnoses per evaluation, because each one examines every node.</summary>
     private const int MaxExplained = 20;
 
+    private readonly Dictionary<ServiceId, WriterGate> _writers = [];
     private Explainer? _explainer;
     private int _explained;
 
@@ -148,11 +149,24 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return true;
         if (WaitsForVolumeOperation(task))
             return false;
+        if (AwaitedServerOf(task) is not null)
+            return true;
         if (state.IsUnscheduled(task) && task.Status.Error.Length > 0)
             return true; // the scheduler has found no node
         if (state.ReplacedTaskOf(task) is { Status.State: TaskState.Complete })
             return true; // the program exits with code 0, and is restarted
         return IsPastStartup(task);
+    }
+
+    /// <returns>the task or its predecessor, if that may still run a database on a node that is down</returns>
+    private ServiceTask? AwaitedServerOf(ServiceTask task)
+    {
+        if (SharedDatabases.AwaitsNode(state, task))
+            return task;
+        if (task.Desired != TaskState.Ready || !WritableMounts.Exist(state.SpecOf(task).Template))
+            return null;
+        var writers = _writers.GetOrAdd(task.ServiceId, id => new(state, [.. state.TasksOf(id).Values]));
+        return writers.PredecessorOf(task) is { } old && SharedDatabases.AwaitsNode(state, old) ? old : null;
     }
 
     /// <summary>Whether an unready task has been ready before, or has used up its time to become ready.</summary>
@@ -207,6 +221,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private string CauseOf(ServiceTask task)
     {
         var name = state.NameOf(task);
+        if (AwaitedServerOf(task) is { } server)
+            return $"{name}: {SharedDatabases.Reason(state, server)}";
         if (NodeEviction.IsNodeLost(state, task))
             return $"the node of {name} is down";
         if (task.Status.Error.Length > 0)
@@ -225,6 +241,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private string RemedyOf(Service service, ServiceTask task)
     {
+        if (AwaitedServerOf(task) is { } server)
+            return SharedDatabases.Remedy(state, server);
         if (NodeEviction.IsNodeLost(state, task))
             return "start that node, or replace it with swarmnet node replace";
         if (Restarts.IsFinal(state, task))

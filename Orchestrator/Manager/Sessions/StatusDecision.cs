@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
 
@@ -21,6 +22,8 @@ internal static class StatusDecision
             if (task is null || task.NodeId != report.Node)
                 continue;
             var status = StatusToStore(task, report.Update.Status);
+            if (status.Claim is not null && !state.AllowsNewFields())
+                status = status with { Claim = null };
             if (!Supersedes(task.Status, status))
                 continue;
             changed[task.Key] = task with

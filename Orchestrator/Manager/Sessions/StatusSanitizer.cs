@@ -20,6 +20,13 @@ internal static class StatusSanitizer
         StoredMinReady = Enum.IsDefined(status.StoredMinReady) ? status.StoredMinReady : MinReadyKind.None,
         ImageVolumes =
             status.ImageVolumes.IsEmpty ? [] : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Truncate)],
+        Claim = status.Claim is { } claim && Enum.IsDefined(claim.Scope) && Enum.IsDefined(claim.Server)
+            ? new()
+            {
+                Target = Truncate(claim.Target), Path = Truncate(claim.Path), IsPathAssumed = claim.IsPathAssumed,
+                Scope = claim.Scope, Server = claim.Server,
+            }
+            : null,
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
         Containers = status.Containers.IsEmpty ? [] :
         [

@@ -139,6 +139,9 @@ public sealed record RuntimeTask(
     /// <summary>The single-writer claims on this container's mounts.</summary>
     public ImmutableArray<WriterClaim> Claims { get; init; } = [];
 
+    /// <summary>No label replaces the claim that the container's configuration may give it.</summary>
+    public bool HasDefaultClaims { get; init; }
+
     /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
     public Action<string> Notify { get; init; } = _ => { };
 
@@ -239,6 +242,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 
     /// <summary>The targets of its anonymous volumes.</summary>
     public ImmutableArray<string> AnonymousVolumes { get; init; } = [];
+
+    /// <summary>The claim of the database that the container is configured to run; null in a listing.</summary>
+    public WriterClaim? Claim { get; init; }
 
     /// <summary>The container's log is one raw stream without frames.</summary>
     public bool Tty { get; init; }

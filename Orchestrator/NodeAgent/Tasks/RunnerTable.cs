@@ -137,7 +137,10 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             return new(task, InspectResult.Unknown);
         // After startup, the listing is outdated, and gives only the container's ID.
         var hasStoppedUnexpectedly = containers.Any(container => Interruptions.NeedsCheck(task, container));
-        return TaskProgress.Initial(task, containers, isFresh: isAtStartup && !hasStoppedUnexpectedly);
+        // Only an inspection shows whether a container that an earlier version started is a database.
+        var mayLackClaim = task.Status is { State: <= TaskState.Running, Claim: null }
+            && WritableMounts.Exist(task.Assignment.Template);
+        return TaskProgress.Initial(task, containers, isFresh: isAtStartup && !hasStoppedUnexpectedly && !mayLackClaim);
     }
 
     private async Task RunLoopAsync(TaskRunner runner, CancellationToken ct)

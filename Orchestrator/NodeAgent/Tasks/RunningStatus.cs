@@ -55,6 +55,7 @@ internal readonly struct RunningStatus(
             Suspension = previous.Suspension,
             Restarts = previous.Restarts,
             IsPrimary = task.IsPrimary,
+            Claim = previous.Claim ?? running.Claim,
             OutOfMemoryAt = previous.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
             ImageVolumes = UnmountedVolumes.Of(task, observed), // the image's VOLUME paths that have no mount
             Ports = running.Ports.IsEmpty ? previous.Ports : running.Ports,

@@ -133,7 +133,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         {
             case Step.Prepare:
                 var id = await PrepareAsync(task, text => notice = text, ct);
-                return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
+                var created = WritableMounts.Exist(task.Assignment.Template) // it may be a database
+                    ? await agent.Runtime.InspectAsync(id, ct)
+                    : null;
+                return new(id, task.TaskId, ContainerState.Created) { Notice = notice, Claim = created?.Claim };
             case Step.Start start:
                 uploads = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);

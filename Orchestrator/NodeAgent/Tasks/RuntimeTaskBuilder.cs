@@ -46,6 +46,8 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 OffersPeerImages = true, // other nodes may supply an image that cannot be pulled
                 RequiredVolumes = task.RequiredVolumes,
                 Claims = [.. ClaimsOf(task, podContainer, container, context)],
+                HasDefaultClaims = !task.ServiceLabels.ContainsKey(ServiceOptions.SingleWriter.Label)
+                    && !task.ServiceLabels.ContainsKey(OneOffLabels.Source),
             };
         }
         catch (TemplateException e)

@@ -148,6 +148,7 @@ public sealed record TaskRecord
             // An error always gets structured details, because the managers would otherwise derive them from its text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
+            Claim = next.Claim ?? Status.Claim,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
             IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.IsServing, // until it serves again
         };
@@ -231,6 +232,7 @@ public sealed record TaskRecord
             && Status.Suspension == known.Suspension
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary
+            && Status.Claim == known.Claim
             && Status.ImageVolumes.SequenceEqual(known.ImageVolumes)
             && Status.Detected == known.Detected // the automatically detected ports
             && Status.Container == known.Container

@@ -88,7 +88,11 @@ public static class TaskStepper
     private static Step Prepare(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.None => new Step.Prepare(),
-        InspectResult.Present => Report(task, TaskState.Ready, "prepared", now),
+        InspectResult.Present present =>
+            new Step.Report(Report(task, TaskState.Ready, "prepared", now).Status with
+            {
+                Claim = present.Container.Claim,
+            }),
         _ => Inspect(task),
     };
 

@@ -45,6 +45,40 @@ internal sealed class ForeignServerTests
     public async Task A_task_without_a_claim_does_not_wait() =>
         Assert.That(await WaitsAsync(TaskWith("data", Target, null) with { Claims = [] }, new(Target, Target)), Is.False);
 
+    [TestCase("postgres", true), TestCase("/backup.sh", false)]
+    public async Task A_database_of_any_name_waits_without_a_container(string cmd, bool waits)
+    {
+        var task = TaskWith("data", Target, null) with { Claims = [], HasDefaultClaims = true };
+        var mounts = $$"""[{"Name": "data", "Source": "/volumes/data", "Destination": "{{Target}}", "RW": true}]""";
+        var labels = "{}";
+        await using var engine = await FakeEngine.StartAsync(async http =>
+        {
+            var path = http.Request.Path.Value!;
+            if (path.EndsWith("/containers/create", StringComparison.Ordinal))
+                labels = (await JsonNode.ParseAsync(http.Request.Body))!["Labels"]!.ToJsonString();
+            await http.Json(path[(path.IndexOf('/', 1) + 1)..] switch
+            {
+                "containers/create" => """{"Id": "new"}""",
+                "containers/new/json" => Details("new", labels, cmd),
+                "containers/old/json" => Details("old", "{}", "postgres"),
+                "containers/json" => $$"""
+                    [{"Id": "old", "Names": ["/old"], "State": "running", "Command": "/wrapper.sh postgres", "Labels": {}, "Mounts": {{mounts}}}]
+                    """,
+                _ => "{}",
+            });
+        });
+        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+
+        await Assert.ThatAsync(() => runtime.PrepareAsync(task, default),
+            waits ? Throws.TypeOf<RuntimeException>().With.Message.Contains("container old is a database server") : Throws.Nothing);
+        Assert.That(engine.Requests.Any(request => request.StartsWith("DELETE", StringComparison.Ordinal)), Is.EqualTo(waits));
+
+        string Details(string id, string ownLabels, string command) => $$"""
+            {"Id": "{{id}}", "State": {"Status": "created"}, "Mounts": {{mounts}}, "Config": {"Image": "shop/db", "Labels": {{ownLabels}},
+             "Entrypoint": ["/wrapper.sh"], "Cmd": ["{{command}}"], "Env": ["PGDATA={{Target}}"]} }
+            """;
+    }
+
     private static RuntimeTask TaskWith(string source, string target, string? pgData)
     {
         var container = new ContainerSpec

@@ -109,6 +109,14 @@ public sealed record TaskStatus
         init => _rare = value == OutOfMemoryAt ? _rare : _rare with { OutOfMemoryAt = value };
     }
 
+    /// <summary>The default claim that the node has found in the main container's configuration, from Ready on. Null
+    /// if the container is no database, and from outdated nodes.</summary>
+    [Key(19)] public WriterClaim? Claim
+    {
+        get => _rare.Claim;
+        init => _rare = value == Claim ? _rare : _rare with { Claim = value };
+    }
+
     /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? StoredMessages.DetailsOf(this);
 
@@ -141,7 +149,7 @@ public sealed record TaskStatus
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
         ImmutableArray<string> ImageVolumes, TaskError? Details = null, MinReadyKind MinReady = MinReadyKind.None,
-        DateTimeOffset? OutOfMemoryAt = null)
+        DateTimeOffset? OutOfMemoryAt = null, WriterClaim? Claim = null)
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);
     }

@@ -20,6 +20,11 @@ public static class VolumeDrivers
     public static bool IsRemote(DriverConfig? driver) =>
         !IsLocal(driver) && !IsBind(driver!) && driver!.Name != PodNames.ScratchDriver;
 
+    /// <summary>The options name the same NFS or CIFS directory on every node.</summary>
+    public static bool IsFileShare(DriverConfig? driver) => driver is not null && NameOf(driver) == Local
+        && driver.Options.GetValueOrDefault("type") is "nfs" or "nfs4" or "cifs" or "smb3"
+        && !driver.Options.Values.Any(value => value.Contains("{{", StringComparison.Ordinal));
+
     public static bool IsTmpfs(DriverConfig? driver) =>
         driver is not null && NameOf(driver) == Local && driver.Options.GetValueOrDefault("type") == "tmpfs";
 

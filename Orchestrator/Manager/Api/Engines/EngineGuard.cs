@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Safety;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Http;
@@ -65,7 +66,9 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         if (!hasMounts || context.Manager is not { } manager || NodeId is not { } node)
             return;
         var image = await ImageCopies.InspectAsync(engine, container.Text("Image"), ct);
-        if (SecondWriters.Problem(manager.Store.Current, InspectedContainer.SpecOf(container, image), node) is { } text)
+        var spec = InspectedContainer.SpecOf(container, image);
+        var claim = DatabaseServers.ClaimOf(InspectedContainer.SpecOf(container, image: null));
+        if (SecondWriters.Problem(manager.Store.Current, spec, claim, node) is { } text)
             throw ApiException.Conflict(text);
     }
 

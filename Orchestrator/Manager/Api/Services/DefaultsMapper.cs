@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -23,8 +24,8 @@ internal static class DefaultsMapper
     }
 
     /// <returns>null if no such default applies</returns>
-    public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service) =>
-        Wire.OrNull([.. Protections(service.Spec, state.DefaultsOf(service)), .. Others(state, service)]);
+    public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service) => Wire.OrNull(
+        [.. Protections(service.Spec, WriterClaims.DefaultsOf(state, service)), .. Others(state, service)]);
 
     /// <summary>Warns if an update ends a protection, as when a known image becomes a custom build.</summary>
     public static IEnumerable<string> LossWarnings(
@@ -33,7 +34,8 @@ internal static class DefaultsMapper
         var container = spec.Template.Container;
         var lostScope = before.Claims.Max(claim => (ClaimScope?)claim.Scope);
         var isClaimLost = lostScope is not null && !after.Claims.Any(claim => claim.Scope >= lostScope)
-            && !ServiceOptions.SingleWriter.IsSet(spec);
+            && !ServiceOptions.SingleWriter.IsSet(spec)
+            && DatabaseServers.KindOf(container) == DatabaseImages.KindOf(container.Image); // else its node reports one
         return
             from item in Protections(old, before)
             where WritableMounts.Exist(spec.Template) && IsLost(item.Setting)
@@ -85,7 +87,9 @@ internal static class DefaultsMapper
             return $"{claim.CopiedFrom} has that claim, and the same image and command";
         return spec.Template.PodContainer(claim.Container) is { } item
             ? $"the image of container {item.Name} is named {DatabaseImages.NameOf(item.Container.Image)}"
-            : image;
+            : DatabaseImages.KindOf(spec.Template.Container.Image) == DatabaseKind.None
+                ? "its container is configured as a database"
+                : image;
     }
 
     private static IEnumerable<DefaultDto> Others(StateSnapshot state, Service service)

@@ -110,6 +110,8 @@ internal sealed class TaskMapper(StateSnapshot state)
     {
         if (PodIdentity.ReasonToWait(state, task) is { } reason) // an old pod with the same ordinal may still run
             return reason;
+        if (SharedDatabases.AwaitsNode(state, task))
+            return WaitForNodeOf(task);
         if (task.Status.Error.Length > 0)
             return task.Status.Error;
         var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason; // for a volume operation
@@ -157,14 +159,25 @@ internal sealed class TaskMapper(StateSnapshot state)
             || !WriterClaims.MustWriteAlone(state, task, state.Service(task.ServiceId)?.Spec.Update?.Order))
             return null;
         var writers = _writers.GetOrAdd(task.ServiceId, id => new(state, [.. state.TasksOf(id).Values]));
-        if (writers.PredecessorOf(task) is not { } old
-            || (old.ServiceId == task.ServiceId && old.SlotKey == task.SlotKey))
+        if (writers.PredecessorOf(task) is not { } old)
+            return null;
+        if (SharedDatabases.AwaitsNode(state, old))
+            return WaitForNodeOf(old);
+        if (old.ServiceId == task.ServiceId && old.SlotKey == task.SlotKey)
             return null;
         var name = state.SpecOf(old).Namespace == state.SpecOf(task).Namespace
             ? $"task {state.NameOf(old)}.{old.Id}"
             : "a task of another namespace";
-        return $"waiting for {name} to stop, because it writes to the same mount";
+        var isSecondServer = old.IsDesiredToRun() && !old.IsOfJob() && !task.IsOfJob()
+            && task.Status.Claim is not null && WriterClaims.Of(state, task).Any(claim => !claim.IsDeclared);
+        return $"waiting for {name} to stop, because it writes to the same mount" + (isSecondServer
+            ? ". Two database servers would corrupt it: give each its own volume, or remove one. If they may share "
+                + "these files, set --single-writer none"
+            : "");
     }
+
+    private string WaitForNodeOf(ServiceTask old) =>
+        $"{SharedDatabases.Reason(state, old)}: {SharedDatabases.Remedy(state, old)}";
 
     /// <summary>The new secret and config versions that caused the task's replacement; otherwise null.</summary>
     private string? RotatedSecretsOrConfigs(ServiceTask task)

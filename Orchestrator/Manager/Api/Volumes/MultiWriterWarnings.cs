@@ -1,3 +1,4 @@
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
@@ -14,14 +15,17 @@ internal static class MultiWriterWarnings
     {
         if (spec.Mode.IsJob || WritableMounts.Of(spec.Template).FirstOrDefault(IsSharedData) is not { } mount)
             yield break;
-        var claims = SingleWriter.ClaimsOf(spec, DefaultsAdmission.Resolve(state, spec));
+        var claims = SingleWriter.ClaimsOf(spec, DefaultsAdmission.Expected(state, spec));
         var isDeclared = ServiceOptions.SingleWriter.IsSet(spec);
         mount = claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim)).FirstOrDefault(IsSharedData)
             ?? mount;
         var prefix = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
         var writer = isDeclared ? "task" : "database server";
-        if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec))
+        var isNew = state.ServiceNamed(spec.Name)?.Spec.HasDataDefaults ?? state.AllowsNewFields();
+        var awaitsNode = SharedDatabases.AppliesTo(spec with { HasDataDefaults = isNew })
+            && DatabaseServers.KindOf(spec.Template.Container) is not (DatabaseKind.None or DatabaseKind.Redis);
+        if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec) && !awaitsNode)
             yield return $"{prefix}if its node is cut off, a second {writer} starts on the shared {data} while "
                 + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
@@ -38,7 +42,7 @@ internal static class MultiWriterWarnings
     /// <summary>Warns about a label that weakens a default by omission, and about a job that cannot start.</summary>
     public static IEnumerable<string> OfClaims(StateSnapshot state, ServiceSpec spec)
     {
-        var (defaults, targets) = (DefaultsAdmission.Resolve(state, spec), ServiceOptions.SingleWriter.Of(spec));
+        var (defaults, targets) = (DefaultsAdmission.Expected(state, spec), ServiceOptions.SingleWriter.Of(spec));
         var omitted = defaults.Claims.Where(claim => claim.Scope >= ClaimScope.Service)
             .Select(claim => MountSources.Normalize(claim.Target)).Except(targets.Select(MountSources.Normalize));
         foreach (var target in targets.IsEmpty ? [] : omitted)
@@ -49,10 +53,10 @@ internal static class MultiWriterWarnings
         var waits =
             from files in ClaimedFiles.Of(spec, SingleWriter.ClaimsOf(spec, defaults))
             from holder in state.AllNamespaces.Services.Values
-            where SecondWriters.FilesOf(holder.Spec, state.DefaultsOf(holder))
+            where SecondWriters.FilesOf(holder.Spec, WriterClaims.DefaultsOf(state, holder))
                 .Any(held => files.ConflictsWith(held, isSameService: false))
                 && (files.SpansNodes || SecondWriters.MayShareNode(state, holder.Spec, spec))
-            select $"job {spec.Name} waits while {SecondWriters.NameOf(holder, spec.Namespace)} runs, because "
+            select $"job {spec.Name} waits while {WriterClaims.NameOf(holder, spec.Namespace)} runs, because "
                 + $"{files.Text} allows a single writer: scale that service to 0 for the run";
         foreach (var warning in waits.Distinct())
             yield return warning;
@@ -71,12 +75,12 @@ internal static class MultiWriterWarnings
             where other.Id != old?.Id && other.Spec.Template.HasMounts()
                 && MayBeClaimed(other.Spec).Any(used => files.ConflictsWith(used, isSameService: false))
                 && !AreKeptApart(other) && SecondWriters.MayShareNode(state, other.Spec, spec)
-            select $"{spec.Name} and {SecondWriters.NameOf(other, spec.Namespace)} both write to the data directory on "
+            select $"{spec.Name} and {WriterClaims.NameOf(other, spec.Namespace)} both write to the data directory on "
                 + $"{files.Text}, which two database servers would corrupt: use another one, or mount it read-only";
         return warnings.FirstOrDefault();
 
-        bool AreKeptApart(Service other) => ExcludesAll(spec, DefaultsAdmission.Resolve(state, spec))
-            && ExcludesAll(other.Spec, state.DefaultsOf(other));
+        bool AreKeptApart(Service other) => ExcludesAll(spec, DefaultsAdmission.Expected(state, spec))
+            && ExcludesAll(other.Spec, WriterClaims.DefaultsOf(state, other));
     }
 
     private static bool ExcludesAll(ServiceSpec spec, ResolvedDefaults defaults) =>

@@ -18,14 +18,14 @@ internal static class SecondWriters
             var (spec, old) = (service.Spec, state.Service(service.Id));
             foreach (var files in FilesAfter(state, changes, service))
             {
-                var before = old is null ? [] : FilesOf(old.Spec, state.DefaultsOf(old));
+                var before = old is null ? [] : FilesOf(old.Spec, WriterClaims.DefaultsOf(state, old));
                 var hadClaim = before.Any(held => held.Location == files.Location
                     && held.Claim.Scope == files.Claim.Scope && held.Claim.Server == files.Claim.Server);
                 if (WouldReplicasBeginToShare(state, service, files, hadClaim))
                     return Refusal(ReplicasOf(spec), files, "keep one replica");
                 if (!hadClaim && OtherHolder(state, changes, service, files) is { } other)
                     return Refusal(
-                        $"{spec.Name} and {NameOf(other, spec.Namespace)}", files,
+                        $"{spec.Name} and {WriterClaims.NameOf(other, spec.Namespace)}", files,
                         "use another one, or first remove that service");
             }
         }
@@ -34,13 +34,14 @@ internal static class SecondWriters
 
     /// <summary>Checks a standalone container that would start on the node. It has Docker's volume names.
     /// Only users with a cluster-wide role can start one.</summary>
+    /// <param name="claim">from the container's effective configuration</param>
     /// <returns>why the container must be refused, or null</returns>
-    public static string? Problem(StateSnapshot state, ContainerSpec container, NodeId node)
+    public static string? Problem(StateSnapshot state, ContainerSpec container, WriterClaim? claim, NodeId node)
     {
         var all = state.AllNamespaces;
         var spec = new ServiceSpec { Name = "", Template = new() { Container = container } };
         var conflicts =
-            from files in FilesOf(spec, DefaultsAdmission.Resolve(all, spec))
+            from files in FilesOf(spec, ReportedClaims.AddTo(DefaultsAdmission.Resolve(all, spec), spec, claim))
             from task in all.TasksOn(node).Values
             where WriterGate.MayRun(task) && !all.SpecOf(task).Mode.IsJob
             from held in ClaimedFiles.Of(all.SpecOf(task), WriterClaims.Of(all, task))
@@ -56,10 +57,6 @@ internal static class SecondWriters
             Location = CurrentCopies.On(all, node, held.Volume).EngineName + held.Location[held.Volume.Length..],
         };
     }
-
-    /// <summary>Namespaces share the hosts' paths, but must not learn each other's names.</summary>
-    public static string NameOf(Service other, string viewer) =>
-        other.Namespace == viewer ? $"service {other.Spec.Name}" : "a service of another namespace";
 
     /// <summary>The claims of a service that keeps running. Only a task can expand a template.</summary>
     public static ClaimedFiles[] FilesOf(ServiceSpec spec, ResolvedDefaults defaults)
@@ -78,13 +75,19 @@ internal static class SecondWriters
             || state.Nodes.Values.Any(node => NodeEligibility.Allows(node, one) && NodeEligibility.Allows(node, other));
     }
 
-    private static ClaimedFiles[] FilesAfter(StateSnapshot state, IEnumerable<Change> changes, Service service)
+    /// <param name="holder">is about to get the claim <paramref name="held"/>, which the service may copy</param>
+    private static ClaimedFiles[] FilesAfter(
+        StateSnapshot state, IEnumerable<Change> changes, Service service, Service? holder = null,
+        WriterClaim? held = null)
     {
         if (!service.Spec.Template.HasMounts())
             return [];
         var revision = changes.Select(change => change.Value).OfType<ServiceRevision>()
             .FirstOrDefault(item => item.ServiceId == service.Id && item.Number == service.Revision);
-        return FilesOf(service.Spec, revision is null ? state.DefaultsOf(service) : RevisionDefaults.Of(revision));
+        var stored = revision is null ? state.DefaultsOf(service) : RevisionDefaults.Of(revision);
+        var defaults = WriterClaims.Complete(state, service.Id, service.Spec, stored);
+        var copies = holder is null ? [] : CopiedClaims.From(holder, [held!], service.Spec, defaults);
+        return FilesOf(service.Spec, defaults with { Claims = defaults.Claims.AddRange(copies) });
     }
 
     private static bool WouldReplicasBeginToShare(
@@ -129,7 +132,8 @@ internal static class SecondWriters
         return state.AllNamespaces.Services.Values // all namespaces share the hosts' paths
             .ExceptBy(written.Select(change => change.Key), old => old.Key)
             .Concat(written.Select(change => change.Value).OfType<Service>())
-            .FirstOrDefault(other => other.Id != service.Id && FilesAfter(state, changes, other).Any(held =>
+            .Where(other => other.Id != service.Id)
+            .FirstOrDefault(other => FilesAfter(state, changes, other, service, files.Claim).Any(held =>
                 files.ConflictsWith(held, isSameService: false)
                 && (files.SpansNodes || held.SpansNodes || MayShareNode(state, other.Spec, service.Spec))));
     }

@@ -58,6 +58,7 @@ public sealed class DockerRuntime(
                 ? _pods.CreateAsync(_creator, task, roleInPod, ct)
                 : _creator.CreateAsync(task, ct));
             _ownedContainers.AddConnected(id);
+            await RequireNoForeignServerAsync(task, id, ct);
             return id;
         }
         catch (RuntimeException e) when (EngineFailures.RejectedPath(e, task.Container.Mounts) is { } path)
@@ -256,6 +257,25 @@ public sealed class DockerRuntime(
         _ownedContainers.Add(found.ContainerId);
         _processes.Calibrate(found); // learns whether container PIDs are visible to this daemon, which FindDead needs
         return details;
+    }
+
+    /// <summary>For a database that only its created container reveals. While the task waits, that container is
+    /// removed, because the task would otherwise count as prepared.</summary>
+    private async Task RequireNoForeignServerAsync(RuntimeTask task, string containerId, CancellationToken ct)
+    {
+        if (!task.HasDefaultClaims || !WritableMounts.Of(task.Container).Any()
+            || task.Claims.Any(known => known.Server != DatabaseKind.None)
+            || await InspectAsync(containerId, ct) is not { Claim: { Scope: ClaimScope.All } claim })
+            return;
+        try
+        {
+            await new ForeignServers(client, cluster).RequireNoneAsync(task with { Claims = [claim] }, ct);
+        }
+        catch (RuntimeException)
+        {
+            await RemoveAsync(containerId, ct);
+            throw;
+        }
     }
 
     private async Task SendStartAsync(string containerId, CancellationToken ct)

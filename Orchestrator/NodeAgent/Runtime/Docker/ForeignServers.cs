@@ -20,16 +20,19 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
     private async Task RequireNoneAsync(RuntimeTask task, WriterClaim claim, DataDirectory data, CancellationToken ct)
     {
         var writers = await ListWritersAsync(data, ct);
-        var isFirstTask = !writers.Exists(IsTask);
+        var isFirstTask = !writers.Exists(container => ObservationReader.Read(container, cluster)?.TaskId is { } id
+            && id != task.TaskId);
         foreach (var other in writers.Where(container => !IsTask(container)))
         {
             // A stopped container only delays the first task, so that it never takes a working service down.
             if (!IsRunning(other) && !isFirstTask)
                 continue;
-            if (!claim.IsDeclared && !ServerCommands.StartsServer(other.Command.Split(' ')))
-                continue;
             var details = await client.RequestAsync(
                 (docker, token) => docker.Containers.InspectContainerAsync(other.ID, token), ct);
+            var isServer = ServerCommands.StartsServer(other.Command.Split(' '))
+                || ObservationReader.ClaimOf(details)?.Server == claim.Server;
+            if (!claim.IsDeclared && !isServer)
+                continue;
             var startsWithEngine = details.HostConfig?.RestartPolicy?.Name == Engine.RestartPolicyKind.Always;
             var mayRun = IsRunning(other) || startsWithEngine;
             var foreign = SpecOf(other, details, data.Mount);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;
 
@@ -38,9 +39,25 @@ internal static class ObservationReader
                     .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
             AnonymousVolumes = AnonymousVolumes(details.Mounts),
+            Claim = ClaimOf(details),
             Tty = details.Config?.Tty ?? false,
         };
     }
+
+    /// <summary>An inspection has the effective configuration, which includes that of the image.</summary>
+    public static WriterClaim? ClaimOf(Engine.ContainerInspectResponse details) =>
+        details is not { Config: { } config, Mounts.Count: > 0 } ? null : DatabaseServers.ClaimOf(new()
+        {
+            Image = config.Image ?? "",
+            Command = [.. config.Entrypoint ?? []],
+            Args = [.. config.Cmd ?? []],
+            Env = [.. config.Env ?? []],
+            Mounts =
+            [
+                .. details.Mounts.Where(mount => mount is { RW: true, Destination: not null })
+                    .Select(mount => new Mount { Source = mount.Destination, Target = mount.Destination }),
+            ],
+        });
 
     /// <summary>Reads a running container from a list entry, which has no PID or timestamps.</summary>
     public static ContainerObservation? Read(Engine.ContainerListResponse summary, ClusterId cluster)

@@ -1,0 +1,52 @@
+using System.Runtime.CompilerServices;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Adds the claim that a node has found in a container's configuration to the stored defaults. Admission sees
+/// only an image's name: a private or local image is known once a node has created the container. Pure.</summary>
+public static class ReportedClaims
+{
+    /// <summary>For one service's tasks: the newest task of each revision that has reported a claim.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, ServiceTask[]> Reporters = [];
+
+    /// <summary>A task that is not prepared, or whose node is outdated, runs the same as its revision's other tasks.
+    /// </summary>
+    internal static WriterClaim? Of(StateSnapshot state, ServiceTask task) => task.Status.Claim
+        ?? Array.Find(ReportersOf(state, task.ServiceId), other => other.Revision == task.Revision)?.Status.Claim;
+
+    /// <summary>The claim that tasks of the spec are expected to report. The spec need not be stored yet.</summary>
+    internal static WriterClaim? Of(StateSnapshot state, ServiceId service, ServiceSpec spec) =>
+        Array.Find(ReportersOf(state, service), task =>
+            CopiedClaims.RunSameProgram(state.SpecOf(task).Template.Container, spec.Template.Container))?.Status.Claim;
+
+    public static ResolvedDefaults AddTo(ResolvedDefaults defaults, ServiceSpec spec, WriterClaim? reported)
+    {
+        if (reported is null)
+            return defaults;
+        var hasData = reported.Target.Length > 0 && SingleWriter.MountsOf(spec.Template, reported).Any();
+        if (reported.Server == DatabaseKind.None && (!hasData || spec.Mode.IsJob)) // a tool, such as a backup
+            return defaults;
+        var claims = defaults.Claims;
+        if (!claims.Any(claim => claim.Target.Length == 0))
+            claims = claims.Insert(0, new() { Scope = ClaimScope.Replica });
+        if (hasData && !claims.Any(IsCoveredBy))
+            claims = claims.RemoveAll(claim => HasSameTarget(claim) && claim.Scope == ClaimScope.Service).Add(reported);
+        return defaults with { Claims = claims };
+
+        bool HasSameTarget(WriterClaim claim) =>
+            claim.Container.Length == 0 && MountSources.Normalize(claim.Target) == reported.Target;
+
+        bool IsCoveredBy(WriterClaim claim) => HasSameTarget(claim) && claim.CopiedFrom.Length == 0
+            && (reported.Server == DatabaseKind.None || (claim.Server, claim.Path) == (reported.Server, reported.Path));
+    }
+
+    private static ServiceTask[] ReportersOf(StateSnapshot state, ServiceId service) => Reporters.GetValue(
+        state.AllNamespaces.TasksOf(service),
+        tasks =>
+        [
+            .. tasks.Values.Where(task => task.Status.Claim is not null)
+                .OrderByDescending(task => task.Meta.CreatedAt).DistinctBy(task => task.Revision),
+        ]);
+}
