@@ -63,6 +63,10 @@ internal sealed class ComposeFilesLabTests
             sys.stderr.write(err)
             sys.exit(code)
             """);
+        var stacks = PublicStacks.Cases.Select(name => (name, Stack: new DockerStack(Path.Combine(PublicStacks.Folder!, name))))
+            .Where(item => !MeantDifferences.IsRefused(item.name, item.Stack.Commands.Any(command => command.IsRefused)));
+        foreach (var volume in stacks.SelectMany(item => item.Stack.ExternalVolumes).Distinct())
+            await _cluster.Lab.DockerAsync(1, "volume", "create", volume);
         var differences = (await CompareAsync($"python3 {client}")).Where(found => !IsMeant(found.Case, found.Line)).ToArray();
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
     }

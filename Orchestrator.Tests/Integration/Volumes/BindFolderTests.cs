@@ -27,6 +27,53 @@ internal sealed class BindFolderTests
         Assert.That(Directory.GetDirectories(project), Is.Empty, "the data may be on another node");
     }
 
+    [TestCase("To keep", "first", true), TestCase("To switch", "second", true), TestCase("To switch", "second", false)]
+    public async Task A_copied_project_with_data_is_refused_and_each_way_forward_works(string way, string expected, bool isBound)
+    {
+        await using var shop = await Checkouts.StartAsync(isBound: isBound);
+        Directory.CreateDirectory($"{shop.Root}/first/pg.unused");
+        shop.Write("second", "pg/wal/1", "conf/1");
+        var refused = await shop.DeployAsync("second");
+        Assert.That((refused.ExitCode, await shop.SourcesAsync()), Is.EqualTo((4, "first/pg first/conf first/pg/wal")), refused.Errors);
+
+        var command = refused.Errors.Split('\n').Single(line => line.Contains(way, StringComparison.Ordinal)).Split("again: ")[1];
+        using var shell = System.Diagnostics.Process.Start("sh", ["-ec", command]);
+        await shell.WaitForExitAsync();
+        (await shop.DeployAsync("second")).Succeeded();
+        Assert.That(await shop.SourcesAsync(), Is.EqualTo($"{expected}/pg second/conf {expected}/pg/wal"));
+    }
+
+    [Test]
+    public async Task A_moved_project_uses_its_new_folder([Values] bool leavesLink)
+    {
+        await using var shop = await Checkouts.StartAsync();
+        Directory.Move($"{shop.Root}/first", $"{shop.Root}/second");
+        if (leavesLink)
+            Directory.CreateSymbolicLink($"{shop.Root}/first", "second");
+        (await shop.DeployAsync("second")).Succeeded();
+        Assert.That(await shop.SourcesAsync(), Is.EqualTo("second/pg second/conf second/pg/wal"));
+    }
+
+    [Test]
+    public async Task A_copied_project_keeps_the_folders_of_a_template()
+    {
+        await using var shop = await Checkouts.StartAsync("./pg/{{.Task.Slot}}");
+        shop.Write("second", "pg/1/1", "conf/1");
+        (await shop.DeployAsync("second")).Succeeded();
+        Assert.That(await shop.SourcesAsync(), Does.StartWith("first/pg/{{"));
+    }
+
+    [Test]
+    public async Task The_managers_refuse_a_copy_from_Dockers_client_but_accept_a_moved_project()
+    {
+        await using var shop = await Checkouts.StartAsync();
+        shop.Write("second", "pg/wal/1", "conf/1");
+        Assert.That((await shop.DeployWithDockerAsync("second")).Errors, Does.Contain("has data too"));
+        Directory.Move($"{shop.Root}/first/pg", $"{shop.Root}/first/old");
+        (await shop.DeployWithDockerAsync("second")).Succeeded();
+        Assert.That(await shop.SourcesAsync(), Does.Contain("second/pg ").And.Not.Contain("first/pg"));
+    }
+
     [Test]
     public async Task A_second_checkout_on_the_node_gets_no_empty_data_folder()
     {

@@ -24,6 +24,14 @@ internal sealed class DockerStack
     /// <summary>Commands that create the stack's prerequisites.</summary>
     public string[] Setup => System.IO.Path.Combine(Path, "setup") is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
 
+    /// <summary>The volumes that must exist before swarmnet deploys the stack. Docker creates them empty.</summary>
+    public IEnumerable<string> ExternalVolumes => Commands
+        .SelectMany(command => StackPlanner.Plan(command.Input).Services)
+        .SelectMany(service => service.Spec.TaskTemplate!.ContainerSpec!.Mounts ?? [])
+        .Where(mount => mount is { Source.Length: > 0, VolumeOptions: { DriverConfig: null } options }
+            && options.Labels?.ContainsKey("com.docker.stack.namespace") != true)
+        .Select(mount => mount.Source!.Replace("{{.Task.Slot}}", "1", StringComparison.Ordinal)).Distinct();
+
     private DockerCommand Read(string line, JsonNode result)
     {
         var words = ShellWords.Split(line);

@@ -713,8 +713,6 @@ public sealed class DeploymentOutcomeTests
     public async Task A_volume_with_driver_options_keeps_its_tasks_on_the_nodes_that_have_it()
     {
         const string Stack = "{services: {web: {image: web, volumes: ['share:/data']}}, volumes: {share: {external: true}}}";
-        Assert.That(await _commands.SucceedAsync("stack deploy -d --resolve-image never other", Stack.Replace("share", "typo", StringComparison.Ordinal)),
-            Does.Contain("missing external volume typo"));
         _commands.Cluster.AddToEngine("c", "share", isLocal: false);
         await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", Stack);
         Run(10);

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "2e1d4232b4f4137f0139ba5f9d7fbfd23fba07ef29a5446d3637363e81ae5c28";
+    private const string Fingerprint = "6f769f5b109b2714c6b28ff70cf6f2bf530a47e070eb5bc41fcc54a718bbdbfb";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -51,7 +51,7 @@ public sealed class ComposeTranslationTests
     {
         var spec = Plan("services: {app: {image: x, volumes: [/data], environment: {A: '{{.Task.Slot}}'} } }", key).Services.Single().Spec;
         var container = spec.TaskTemplate!.ContainerSpec!;
-        Assert.That(spec.Labels!.Keys, Has.None.StartsWith("swarmnet."));
+        Assert.That(spec.Labels!.Keys.Except(key.Length > 0 ? ["swarmnet.semantics"] : []), Has.None.StartsWith("swarmnet."));
         Assert.That(new object?[] { spec.TaskTemplate.RestartPolicy, container.Hostname, container.Mounts!.Single().Source }, Is.All.Null);
         Assert.That(container.Env, Is.EqualTo(["A={{.Task.Slot}}"]));
     }
@@ -155,13 +155,6 @@ public sealed class ComposeTranslationTests
         var plan = Plan($"services: {{app: {{image: x, tmpfs: ['/run:{options}'] }} }}", "");
         var flags = ContainerOf(plan.Services.Single()).Mounts!.Single().TmpfsOptions!.Options ?? [];
         Assert.That((string.Join(' ', flags.Select(flag => string.Join('=', flag))), plan.Warnings.Length), Is.EqualTo((expected, 0)));
-    }
-
-    [TestCase("", "command: seed", 1), TestCase(Key, "command: seed", 0), TestCase("", "command: serve, ports: [80]", 0)]
-    public void A_likely_setup_step_is_a_difference_without_the_key(string key, string keys, int differences)
-    {
-        var plan = Plan($"services: {{db: {{image: x, restart: always}}, other: {{image: x, {keys} }} }}", key);
-        Assert.That(plan.Warnings.Select(warning => warning.Difference), Is.EqualTo(Enumerable.Repeat("shop_other is restarted even after an exit with 0", differences)));
     }
 
     [TestCase(Key, "8080-8089 host"), TestCase("", "8080- ingress")]

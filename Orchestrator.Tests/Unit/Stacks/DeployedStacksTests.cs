@@ -22,6 +22,8 @@ public sealed class DeployedStacksTests
         await using var host = await ApiHost.StartManagerAsync();
         foreach (var line in stack.Setup)
             Assert.That((await RunAsync(host, stack, [.. ShellWords.Split(line).Skip(1)])).ExitCode, Is.Zero, line);
+        foreach (var volume in stack.ExternalVolumes)
+            await host.ApplyAsync(Change.Create(new UnplacedVolume { Name = volume }));
         foreach (var command in stack.Commands)
             await DeployAsync(command);
         var deployed = VersionsOf(host.State);

@@ -14,6 +14,7 @@ public sealed class ComposeVolumeTests
     private const string Deploy = "stack deploy -d --resolve-image never shop";
     private const string Key = "x-swarmnet-semantics: compose";
     private const string Swarm = "x-swarmnet-semantics: swarm";
+    private const string External = "image: app, volumes: ['old:/old']";
     private const string Shared = "image: app, volumes: ['data:/data'], deploy: {replicas: 3}";
 
     private CommandCluster _commands = null!;
@@ -101,24 +102,56 @@ public sealed class ComposeVolumeTests
     }
 
     [Test]
-    public async Task A_missing_external_volume_is_an_error()
+    public async Task A_missing_external_volume_is_an_error([Values(Key, "")] string key, [Values(Deploy, "stack diff shop")] string command)
     {
-        const string Service = "image: app, volumes: ['old:/old']";
-        var refused = await RunAsync(Service, Key);
+        var refused = await RunAsync(External, key, command);
         Assert.That((refused.ExitCode, _commands.Cluster.State.Services.Count), Is.EqualTo((ExitCode.NotFound, 0)));
         Assert.That(refused.Error, Does.Contain("external volume old does not exist"));
         _commands.Cluster.AddToEngine("c", "old");
-        await DeployAsync(Service);
+        await DeployAsync(External, key);
         Assert.That(_commands.NodesOf("app"), Is.EqualTo("c"));
     }
 
-    [TestCase("", 1), TestCase("x-swarmnet-semantics: swarm", 4)]
+    [Test]
+    public async Task An_external_volume_of_another_namespace_does_not_count()
+    {
+        _commands.Cluster.AddToEngine("c", "old");
+        await _commands.SucceedAsync("namespace create blue");
+        Assert.That((await RunAsync(External, "", $"-n blue {Deploy}")).Error, Does.Contain("docker volume create swarmnet-ns_blue_old"));
+    }
+
+    [Test]
+    public async Task An_external_volume_of_a_shared_driver_is_accepted()
+    {
+        _commands.Cluster.AddToEngine("c", "old", isLocal: false);
+        Assert.That(await DeployAsync(External, ""), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_service_waits_for_an_external_volume_whose_node_is_down()
+    {
+        _commands.Cluster.AddToEngine("c", "old");
+        _commands.Cluster.Set(NodeState.Down, "c");
+        await DeployAsync(External, "");
+        Assert.That(_commands.NodesOf("app"), Is.Empty);
+        _commands.Cluster.Set(NodeState.Ready, "c");
+        Assert.That(_commands.NodesOf("app"), Is.EqualTo("c"));
+    }
+
+    [Test]
+    public async Task Swarm_semantics_accept_a_missing_external_volume_and_its_service_stays_deployable()
+    {
+        Assert.That(await DeployAsync($"{External}, scale: 0", Swarm), Does.Contain("no node has the external volume old"));
+        await DeployAsync($"{External}, scale: 0, user: ann", "");
+    }
+
+    [TestCase("", 1), TestCase(Swarm, 3)]
     public async Task A_file_without_the_key_gets_one_line_in_place_of_the_warnings(string key, int lines)
     {
         var output = await DeployAsync(
-            "image: app, restart: 'no', healthcheck: {test: 'true'}, volumes: [/cache, 'old:/old:ro', 'data:/data'], deploy: {replicas: 2}", key);
+            "image: app, restart: 'no', healthcheck: {test: 'true'}, volumes: [/cache, 'data:/data'], deploy: {replicas: 2}", key);
         Assert.That(output.Split('\n', StringSplitOptions.RemoveEmptyEntries), Has.Length.EqualTo(lines));
-        Assert.That(output, Does.Contain("/cache").And.Contain("external volume old").And.Contain("shop_data").And.Contain("unhealthy"));
+        Assert.That(output, Does.Contain("/cache").And.Contain("shop_data").And.Contain("unhealthy"));
         Assert.That(output.Contains(Key, StringComparison.Ordinal), Is.EqualTo(key.Length == 0));
     }
 
@@ -147,8 +180,8 @@ public sealed class ComposeVolumeTests
         return outcome.Error;
     }
 
-    private Task<CliOutcome> RunAsync(string service, string key) => _commands.RunAsync(
-        Deploy, $"{key}\nservices: {{app: {{{service} }} }}\nvolumes: {{data: {{}}, old: {{external: true}} }}");
+    private Task<CliOutcome> RunAsync(string service, string key, string command = Deploy) => _commands.RunAsync(
+        command, $"{key}\nservices: {{app: {{{service} }} }}\nvolumes: {{data: {{}}, old: {{external: true}} }}");
 
     private sealed class Images(HttpMessageHandler inner, ComposeVolumeTests test) : DelegatingHandler(inner)
     {

@@ -4,7 +4,8 @@ namespace Orchestrator.Client.Stacks;
 /// into service settings.</summary>
 public enum Semantics
 {
-    /// <summary>Like <see cref="Swarm"/>, but differences from Compose get a hint instead of their warnings.</summary>
+    /// <summary>Like <see cref="Swarm"/>, except where that loses data or repeats a setup step. The other differences
+    /// from Compose get a hint instead of their warnings.</summary>
     Unstated,
     Swarm,
     Compose,

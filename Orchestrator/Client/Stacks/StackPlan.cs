@@ -69,6 +69,9 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, SourceLocat
     /// <summary>Null unless the image is to be built.</summary>
     public PlannedBuild? Build { get; init; }
 
+    /// <summary>If the service is new, its first run may show that it is a setup step.</summary>
+    public bool MayFinish { get; init; }
+
     /// <summary>If the spec has no replica count, the current count is raised to at least this.</summary>
     public ulong? MinReplicas { get; init; }
 

@@ -78,8 +78,6 @@ public static class StackPlanner
             StackAliases.RequireUniqueContainerNames(services);
             new ReplicaVolumes(input.Name, planned, imageVolumes: _ => []).Apply();
         }
-        if (semantics == Semantics.Unstated)
-            SetupServices.Warn(stack);
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan

@@ -200,6 +200,9 @@ public sealed record ComposeDifferenceDto
     /// <summary>The volume's name, or the target of an anonymous volume.</summary>
     public string Subject { get; set; } = "";
 
+    /// <summary>The Docker name of a missing volume, which has a prefix outside the default namespace.</summary>
+    public string? EngineName { get; set; }
+
     /// <summary>The text in the request's warnings.</summary>
     public string Warning { get; set; } = "";
 }

@@ -34,7 +34,7 @@ internal static class ServiceRotation
     /// client is sending a deployment step by step, and will update the one-shot itself.</summary>
     private static bool MustNotRunAgain(StateSnapshot state, Service service)
     {
-        if (service.Spec.Mode.IsJob || !OneShots.RunsToCompletion(service.Spec))
+        if (service.Spec.Mode.IsJob || !OneShots.RunsToCompletion(service))
             return false;
         if (OneShotHistory.IsKept(state, service) && !StackRevisions.IsUnfinished(state, service))
             return JobDependencies.IsRolledBackUnderDependent(state, service);

@@ -10,14 +10,20 @@ public static class Restarts
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
+    private static readonly RestartPolicy OfFinishedStep = new() { Condition = RestartCondition.OnFailure };
+
     /// <summary>The task has finished and will not be restarted.</summary>
     public static bool IsFinal(StateSnapshot state, ServiceTask task) =>
         task.IsDesiredToRun() && task.Status.State.IsTerminal() && task.Status.State != TaskState.Orphaned
         && Next(task, PolicyFor(state, task)) is null;
 
     /// <summary>The service's current policy, not the one in the task's revision.</summary>
-    public static RestartPolicy? PolicyFor(StateSnapshot state, ServiceTask task) =>
-        (state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task)).Template.Restart;
+    public static RestartPolicy? PolicyFor(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Service(task.ServiceId) is not { } service)
+            return state.SpecOf(task).Template.Restart;
+        return SetupSteps.HasFinished(service, task) ? OfFinishedStep : service.Spec.Template.Restart;
+    }
 
     /// <summary>The desired state to display: Shutdown for a task that will not be restarted, unless it has reached its
     /// target state, which is Complete for a job. The stored desired state stays, so the task keeps its slot.</summary>

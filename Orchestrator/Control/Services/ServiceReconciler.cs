@@ -18,6 +18,8 @@ public static class ServiceReconciler
         if (OneShotHistory.Unstored(context.State, service) is { } record)
             return new Decision([record], null);
         isSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
+        if (!isSteady && SetupSteps.MarkServer(context.State, service, context.Now) is { } mark)
+            return new Decision([mark], null);
         var decision = isSteady ? Decision.Nothing : Reconcile(context, service);
         // Revisions also accumulate while no task changes, as in a stopped service.
         return decision.Changes.IsEmpty && Revisions.PruneHistory(context, service).ToList() is [_, ..] expired

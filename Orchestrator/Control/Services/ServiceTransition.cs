@@ -43,7 +43,7 @@ internal sealed class ServiceTransition(
     /// <summary>Whether the change would start tasks, or makes a held one-shot another kind of service.</summary>
     private bool RequestsRun(JobStatus? job)
     {
-        if (!OneShotHistory.MayBeKept(next.Spec))
+        if (!OneShotHistory.MayBeKept(next))
             return true;
         return job is null
             ? !TemplateIdentity.AreEquivalent(old.Spec, next.Spec) || old.Spec.Mode.Replicas != next.Spec.Mode.Replicas

@@ -37,8 +37,9 @@ public static class StartConditions
     {
         StartCondition.Started => task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete,
         // Unlike State, CurrentState excludes a restarting container.
-        StartCondition.Healthy =>
-            task.Status.CurrentState == TaskState.Running && !FailureCauses.IsKeptUnhealthy(state, task),
+        StartCondition.Healthy => task.Status.CurrentState == TaskState.Running
+            ? !FailureCauses.IsKeptUnhealthy(state, task)
+            : state.Service(task.ServiceId) is { } service && SetupSteps.HasFinished(service, task),
         StartCondition.Completed => task.Status.State == TaskState.Complete,
     };
 

@@ -2,14 +2,13 @@ using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Services with <see cref="RunPolicy.IfFinished"/> that no other service awaits. Only an exit shows whether
-/// such a service is a server or a setup step. So it is an ordinary service until one of its tasks has ended for good,
-/// and from then on has the records of a one-shot. Pure.</summary>
+/// <summary>Services with <see cref="RunPolicy.IfFinished"/>, and possible <see cref="SetupSteps"/>, that no other
+/// service awaits. Only an exit shows whether such a service is a server or a setup step. So it is an ordinary service
+/// until one of its tasks has ended for good, and from then on has the records of a one-shot. Pure.</summary>
 public static class FinishedServices
 {
     public static bool Includes(StateSnapshot state, Service service) =>
-        ServiceOptions.Run.Of(service.Spec) == RunPolicy.IfFinished && !service.Spec.Mode.IsJob
-        && OneShotHistory.MayBeKept(service.Spec) && !OneShots.DependentsOf(state, service).Any();
+        (SetupSteps.MayBe(service) || RunsIfFinished(service)) && !OneShots.DependentsOf(state, service).Any();
 
     /// <summary>A replica has ended and is not restarted, or a release has skipped the service.</summary>
     public static bool HasEnded(StateSnapshot state, Service service) =>
@@ -21,4 +20,7 @@ public static class FinishedServices
     /// <summary>The last run of the revision's tasks has completed, so that revision is no server.</summary>
     public static bool HasCompleted(StateSnapshot state, Service service, ulong revision) => HasRecords(state, service)
         && new OneShotHistory(state, service).LastRunOf(revision) is { Outcome: JobOutcome.Complete };
+
+    private static bool RunsIfFinished(Service service) => ServiceOptions.Run.Of(service.Spec) == RunPolicy.IfFinished
+        && !service.Spec.Mode.IsJob && OneShotHistory.MayBeKept(service);
 }

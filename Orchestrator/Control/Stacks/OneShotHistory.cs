@@ -29,12 +29,12 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     public ImmutableArray<OneShotRun> Started => Runs.RemoveAll(run => !HasStarted(run));
 
     /// <summary>Whether the service is a one-shot with records. A Helm hook follows Helm's rules instead.</summary>
-    public static bool IsKept(StateSnapshot state, Service service) => MayBeKept(service.Spec)
+    public static bool IsKept(StateSnapshot state, Service service) => MayBeKept(service)
         && (service.IsHeld || OneShots.IsDeclared(service.Spec) || OneShots.DependentsOf(state, service).Any());
 
-    public static bool MayBeKept(ServiceSpec spec) =>
-        OneShots.RunsToCompletion(spec) && !ServiceOptions.Schedule.IsSet(spec)
-        && !spec.Labels.ContainsKey(WorkloadLabels.Hook);
+    public static bool MayBeKept(Service service) =>
+        OneShots.RunsToCompletion(service) && !ServiceOptions.Schedule.IsSet(service.Spec)
+        && !service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
     public static bool HasNoReplicas(StateSnapshot state, Service service) =>
         service.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(service) == 0;

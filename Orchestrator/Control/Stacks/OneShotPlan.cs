@@ -59,7 +59,7 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
     }
 
     /// <summary>A rollback may also remove the dependency that made the service a one-shot.</summary>
-    private bool IsOneShot(Service service) => OneShotHistory.MayBeKept(service.Spec)
+    private bool IsOneShot(Service service) => OneShotHistory.MayBeKept(service)
         && (OneShotHistory.IsKept(after, service) || before.Service(service.Id) is { IsHeld: true }
             || (release.Kind == ReleaseKind.Rollback && WasMigration(service)));
 

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Services;
+
 namespace Orchestrator.Control.Stacks;
 
 public enum OneShotAction
@@ -61,7 +63,9 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         if (isSkipped)
             return verdict;
         var isDue = release.Kind == ReleaseKind.Deployment ? FinishedServices.HasEnded(before, _old) : _old.IsHeld;
-        return isDue ? Run(HasEnded) : null;
+        if (!isDue)
+            return null;
+        return verdict.Action == OneShotAction.Run && SetupSteps.MayBe(oneShot) ? verdict : Run(HasEnded);
 
         bool HasCompletedLast(Func<OneShotRun, bool> isOfVersion) =>
             Started.LastOrDefault(isOfVersion) is { Outcome: JobOutcome.Complete };

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -42,10 +43,13 @@ public static class OneShots
     /// <summary>True if a task that exits with 0 is not restarted.</summary>
     public static bool RunsToCompletion(ServiceSpec spec) => spec.Mode.IsJob || KeepsCompletedTasks(spec);
 
+    /// <inheritdoc cref="RunsToCompletion(ServiceSpec)"/>
+    public static bool RunsToCompletion(Service service) => RunsToCompletion(service.Spec) || SetupSteps.Is(service);
+
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted. Once it has completed,
     /// an update of that service runs it again.</summary>
     internal static bool IsComposeJobRerun(StateSnapshot state, Service service) =>
-        KeepsCompletedTasks(service.Spec) && service.UpdateStatus is { IsInProgress: true }
+        (KeepsCompletedTasks(service.Spec) || SetupSteps.Is(service)) && service.UpdateStatus is { IsInProgress: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
 
     /// <summary>The services that await this one's completion.</summary>

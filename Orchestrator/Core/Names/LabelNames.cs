@@ -8,6 +8,9 @@ public static class LabelNames
     /// <summary>On a service. See <see cref="Model.DataDefaults"/>.</summary>
     public const string Semantics = "swarmnet.semantics";
 
+    /// <summary>The only value of <see cref="Semantics"/>.</summary>
+    public const string SwarmSemantics = "swarm";
+
     // Cluster labels.
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";

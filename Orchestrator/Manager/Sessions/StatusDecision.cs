@@ -22,8 +22,8 @@ internal static class StatusDecision
             if (task is null || task.NodeId != report.Node)
                 continue;
             var status = StatusToStore(task, report.Update.Status);
-            if (status.Claim is not null && !state.AllowsNewFields())
-                status = status with { Claim = null };
+            if (status is { Claim: not null } or { WasSignaled: true } && !state.AllowsNewFields())
+                status = status with { Claim = null, WasSignaled = false };
             if (!Supersedes(task.Status, status))
                 continue;
             changed[task.Key] = task with

@@ -215,6 +215,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The host or engine event that ended the container, whatever its exit code; otherwise null.</summary>
     public TaskErrorKind? Interruption { get; init; }
 
+    /// <inheritdoc cref="TaskStatus.WasSignaled"/>
+    public bool WasSignaled { get; init; }
+
     /// <summary>The last output of a failed init container or health check, as the agent redacted it.</summary>
     public string LastLine { get; init; } = "";
 

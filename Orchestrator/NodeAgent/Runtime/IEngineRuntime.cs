@@ -10,4 +10,8 @@ public interface IEngineRuntime
     /// <summary>Whether a shutdown or crash of the engine may have ended or removed the container.</summary>
     /// <exception cref="RuntimeException">Unavailable: the engine is down, or is shutting down</exception>
     Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct);
+
+    /// <summary>Whether a client of the engine has recently sent the container a signal.</summary>
+    /// <exception cref="RuntimeException">Unavailable: the engine is down, or is shutting down</exception>
+    Task<bool> WasSignaledAsync(string containerId, CancellationToken ct);
 }

@@ -33,8 +33,12 @@ internal static class Interruptions
             {
                 LastLine = SanitizedText.Of(await QuotedOutput.RedactAsync(agent, task.Assignment, output, ct)),
             };
-        return container.Interruption is null && NeedsCheck(task, container)
-            ? container with { Interruption = await FindInterruptionAsync(agent, task, container, ct) }
+        if (container.Interruption is not null || !NeedsCheck(task, container))
+            return container;
+        if (await FindInterruptionAsync(agent, task, container, ct) is { } interruption)
+            return container with { Interruption = interruption };
+        return container is { State: ContainerState.Exited, ExitCode: 0 } && agent.Runtime is IEngineRuntime engine
+            ? container with { WasSignaled = await engine.WasSignaledAsync(container.ContainerId, ct) }
             : container;
     }
 

@@ -33,7 +33,7 @@ internal static class TerminalStatus
         if (Interrupted(ended, now) is { } interrupted)
             return interrupted;
         if (ended.ExitCode == 0)
-            return Status(TaskState.Complete, "finished", ended, now);
+            return Status(TaskState.Complete, "finished", ended, now) with { WasSignaled = ended.WasSignaled };
         var reason = $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
         return Failed(ended, now).WithError(reason, new() { IsOutOfMemory = ended.OutOfMemory });
     }

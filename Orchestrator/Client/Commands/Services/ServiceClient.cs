@@ -7,6 +7,8 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>API calls for services. A write fails if the service has changed since it was read.</summary>
 internal static class ServiceClient
 {
+    public const string MayFinishParameter = "mayFinish";
+
     private const string Extensions = "swarmnet/v1/services";
 
     public static ArgumentKind Kind { get; } = new("service", async (api, ct) =>
@@ -41,9 +43,10 @@ internal static class ServiceClient
             () => WireJson.Default.ServiceDto, ct);
 
     public static Task<ServiceCreateResponseDto> CreateServiceAsync(
-        this ApiClient api, ServiceSpecDto spec, string? registryAuth, CancellationToken ct) =>
+        this ApiClient api, ServiceSpecDto spec, string? registryAuth, CancellationToken ct, bool mayFinish = false) =>
         api.PostAsync(
-            "/services/create", ApiBody.Of(spec, WireJson.Default.ServiceSpecDto) with { RegistryAuth = registryAuth },
+            ApiQuery.With("/services/create", (MayFinishParameter, mayFinish ? "true" : null)),
+            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto) with { RegistryAuth = registryAuth },
             WireJson.Default.ServiceCreateResponseDto, ct);
 
     /// <param name="registryAuth">null keeps the stored credentials</param>

@@ -10,8 +10,9 @@ internal static class ServiceUpdateCalls
         cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), reply => reply.Warnings);
 
     public static async Task<string> CreateAsync(
-        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct) =>
-        (await SendAsync(cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), reply => reply.Warnings)).Id;
+        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct, bool mayFinish = false) =>
+        (await SendAsync(
+            cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct, mayFinish), reply => reply.Warnings)).Id;
 
     public static Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
         SendAsync(

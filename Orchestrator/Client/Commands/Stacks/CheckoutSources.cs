@@ -10,8 +10,12 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <remarks>A path's name is the relative form, and its source is the absolute form.</remarks>
 internal static class CheckoutSources
 {
-    public static StackPlan KeepOldSources(Invocation cli, StackPlan plan, List<BoundPathDto> oldPaths)
+    /// <exception cref="CliException">a path that services write to has data in both checkouts</exception>
+    public static async Task<StackPlan> KeepOldSourcesAsync(
+        Invocation cli, StackPlan plan, List<BoundPathDto> oldPaths, CancellationToken ct)
     {
+        var (copies, written) = (new FolderCopies(cli, plan.Folder), WrittenPaths(plan, oldPaths));
+        List<string> warnings = [];
         // A service with volume failover is bound to no node, because every node is expected to have its files.
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
@@ -23,15 +27,15 @@ internal static class CheckoutSources
             var oldSource = new Checkout(old.Name, old.Source).SourceOf(name);
             if (oldSource == StackPaths.Normalize(newSource))
                 continue;
-            if (HasProjectMoved(cli, plan.Folder, old, name, newSource))
+            if (MayUseNewSource(cli, copies, plan.Folder, old, name, newSource) && !await LeavesDataBehindAsync())
             {
                 if (old.Writable && old.Name == name)
-                    cli.Error.WriteLine($"Warning: {name} is now {newSource}. The data in {oldSource} is not copied.");
+                    warnings.Add($"{name} is now {newSource}. The data in {oldSource} is not copied.");
                 continue;
             }
             var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
-            cli.Error.WriteLine($"Warning: {name} stays at {oldSource} on {node}. To use {newSource} instead, "
-                + "copy the data there and deploy on that node.");
+            warnings.Add($"{name} stays at {oldSource} on {node}. To use {newSource} instead, move the data there and "
+                + "deploy on that node.");
             foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == newSource))
                 mount.Source = oldSource;
             plan = plan with
@@ -39,13 +43,22 @@ internal static class CheckoutSources
                 ProjectPaths = plan.ProjectPaths.Remove(newSource).SetItem(oldSource, name),
                 LocalFolders = plan.LocalFolders.Remove(newSource), // so that no folder is created there
             };
+
+            // A path inside a written folder shows that folder's data, even if it is mounted read-only.
+            async Task<bool> LeavesDataBehindAsync() =>
+                written.Find(outer => PathLayout.IsAtOrBelow(name, outer)) is { } folder && await copies.MustKeepAsync(
+                    folder, new Checkout(name, oldSource).SourceOf(folder),
+                    new Checkout(name, newSource).SourceOf(folder), old.Node, ct);
         }
+        copies.RequireNoConflict();
+        warnings.ForEach(warning => cli.Error.WriteLine($"Warning: {warning}"));
         return plan;
     }
 
-    /// <summary>Whether the user has moved the project on this host, so that the new source is the right one. After
-    /// <c>mv /srv/shop /opt/shop</c> the old source is gone, and after <c>cp</c> the new checkout has data.</summary>
-    private static bool HasProjectMoved(Invocation cli, string folder, BoundPathDto old, string name, string newSource)
+    /// <summary>Whether this host's checkout can replace the old one. After <c>mv /srv/shop /opt/shop</c> the old
+    /// source is gone, and after <c>cp</c> the new checkout has files.</summary>
+    private static bool MayUseNewSource(
+        Invocation cli, FolderCopies copies, string folder, BoundPathDto old, string name, string newSource)
     {
         // This host can judge only paths on its own node. A path that is bound to no node may be on this one.
         var isOnManager = StackPaths.IsBoundToManager(old);
@@ -54,7 +67,7 @@ internal static class CheckoutSources
             return false;
         if (isOnManager && !cli.Context.PathExists(old.Source))
             return true;
-        return HasData(cli, newSource) || HasData(cli, new Checkout(name, newSource).SourceOf(old.Name));
+        return copies.HasData(newSource) || copies.HasData(new Checkout(name, newSource).SourceOf(old.Name));
     }
 
     /// <summary>Finds a deployed path that reveals where the old checkout is. It prefers a path with the same name,
@@ -71,12 +84,14 @@ internal static class CheckoutSources
             name.StartsWith("./", StringComparison.Ordinal) && !name.StartsWith("./..", StringComparison.Ordinal);
     }
 
-    /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
-    private static bool HasData(Invocation cli, string path) => FileErrors.OrElse(
-        () => cli.Context.ListFolder(path) is { } names
-            ? !names.All(LocalTree.IsPlaceholder)
-            : cli.Context.PathExists(path),
-        fallback: true); // a database makes its folder private
+    /// <summary>The paths that the stack's services write to once the plan is deployed, outermost first.</summary>
+    private static List<string> WrittenPaths(StackPlan plan, List<BoundPathDto> oldPaths)
+    {
+        var planned = plan.Services.SelectMany(service => service.Spec.Mounts()).Where(mount => !mount.ReadOnly)
+            .Select(mount => plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")).OfType<string>();
+        var others = oldPaths.Where(path => path.Writable && !plan.Services.Any(one => one.Spec.Name == path.Service));
+        return [.. planned.Union(others.Select(path => path.Name)).OrderBy(PathNames.DepthOf)];
+    }
 
     /// <summary>A project folder, located by one of its paths: if ./a is /srv/shop/a, ./b is /srv/shop/b.</summary>
     private readonly record struct Checkout(string KnownName, string KnownSource)

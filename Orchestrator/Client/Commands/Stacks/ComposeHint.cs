@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Stacks.Planning;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -9,6 +8,9 @@ internal sealed class ComposeHint
     private const int MaxListed = 6;
 
     private readonly List<string> _differences = [];
+
+    /// <summary>The services without a restart condition that have exited with 0.</summary>
+    private readonly SortedDictionary<string, bool> _isFinishedByName = new(StringComparer.Ordinal);
 
     /// <summary>False if the files state their semantics. All warnings are then printed separately.</summary>
     public bool IsEnabled { get; set; }
@@ -30,13 +32,24 @@ internal sealed class ComposeHint
     {
         var name = service.Spec.Name!;
         var restartsByDefault = !service.Spec.IsJob() && service.Spec.TaskTemplate?.RestartPolicy?.Condition is null;
-        if (restartsByDefault && task.Status.State == "complete")
-            Add(SetupServices.Difference(name));
+        if (restartsByDefault && task.Status.State == "complete") // the last poll knows whether it is restarted
+            _isFinishedByName[name] = service.OneShot is not null;
         return task.Status.ImageVolumes?.All(path => Add($"{name} loses its VOLUME {path} with each task")) == true;
+    }
+
+    /// <summary>Names the new services that have turned out to be setup steps.</summary>
+    public void ReportFinished(Invocation cli, StackChanges changes)
+    {
+        foreach (var step in changes.Services.Where(item => item.MayFinish))
+            if (_isFinishedByName.GetValueOrDefault(step.Name))
+                cli.Error.WriteLine(
+                    $"Service {step.Name} has exited with 0, and is finished. To restart it, add restart: always.");
     }
 
     public void Print(Invocation cli)
     {
+        foreach (var (name, _) in _isFinishedByName.Where(pair => !pair.Value))
+            Add($"{name} is restarted even after an exit with 0");
         if (_differences.Count == 0)
             return;
         var more = _differences.Count > MaxListed ? $"; and {_differences.Count - MaxListed} more" : "";
@@ -47,7 +60,6 @@ internal sealed class ComposeHint
     private static string? Describe(string service, ComposeDifferenceDto difference) => difference.Kind switch
     {
         ComposeDifferenceDto.AnonymousVolume => $"{service} loses its volume at {difference.Subject} with each task",
-        ComposeDifferenceDto.MissingVolume => $"the missing external volume {difference.Subject} is created empty",
         ComposeDifferenceDto.CopyPerNode => $"replicas on other nodes get separate copies of {difference.Subject}",
         _ => null,
     };

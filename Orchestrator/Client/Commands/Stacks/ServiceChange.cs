@@ -30,6 +30,9 @@ internal sealed record ServiceChange(ServiceSpecDto Desired, ServiceDto? Current
     /// <summary>A failure has paused the service's update, and the deployment retries it.</summary>
     public bool Resumes { get; init; }
 
+    /// <summary>The service is new, and its first run may show that it is a setup step.</summary>
+    public bool MayFinish { get; init; }
+
     public string Name => Desired.Name ?? "";
 
     public IEnumerable<string> AwaitedJobs => WritePrerequisites.AwaitedJobs(Desired.Labels);
@@ -67,6 +70,7 @@ internal sealed record ServiceChange(ServiceSpecDto Desired, ServiceDto? Current
         };
         return new(spec, current)
         {
+            MayFinish = planned.MayFinish && current is null,
             Resumes = current?.UpdateStatus is { State: "paused" or "rollback_paused", Canary: null or 0 },
         };
     }

@@ -16,7 +16,7 @@ internal sealed class ServiceSender(Invocation cli, ServiceChange change)
             return false;
         if (change.Current is not { } stored)
         {
-            await ServiceUpdateCalls.CreateAsync(cli, spec, change.RegistryAuth, ct);
+            await ServiceUpdateCalls.CreateAsync(cli, spec, change.RegistryAuth, ct, change.MayFinish);
             return true;
         }
         if (isStale)

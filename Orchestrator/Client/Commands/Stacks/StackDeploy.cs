@@ -97,6 +97,7 @@ internal static class StackDeploy
         await cli.Out.FlushAsync(ct);
         var revision = deployment.RevisionIn(ns);
         var (exitCode, isComplete) = await WaitAsync(cli, changes, revision, retrier.TimeLeft, ct, hint);
+        hint.ReportFinished(cli, changes);
         if (isComplete)
             await deployment.FinishAsync(ct);
         return exitCode;

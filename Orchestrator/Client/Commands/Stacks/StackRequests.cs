@@ -203,13 +203,14 @@ internal sealed class StackRequests
         var line = change.Current is null
             ? $"Creating service {change.Name}"
             : $"Updating service {change.Name} (id: {change.Current.Id})";
+        var parameter = change.MayFinish ? ServiceClient.MayFinishParameter : DeploymentClient.DeployParameter;
         StackRequest[] earlierUpdates = [.. rotations, .. EarlierRequests("update service", [change.Name])];
         return new(Cli, change.Current is null ? "create service" : "update service", change.Name, SendAsync)
         {
             OutputLines = [line], RegistryAuth = change.RegistryAuth,
             Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec,
             IsForced = change.IsForced,
-            Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
+            Query = new Dictionary<string, string> { [parameter] = "true" },
             Prerequisites = [.. earlierUpdates.Union(Prerequisites(change))],
         };
 

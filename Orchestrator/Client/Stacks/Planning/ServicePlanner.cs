@@ -1,4 +1,3 @@
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -19,7 +18,7 @@ internal static class ServicePlanner
         var labels = order.Labels().Concat(connections.Labels).Concat(options).Concat(restart.Labels())
             .Concat(ServicePostStart.Labels(service, deployment, stack));
         if (stack.Semantics == Semantics.Swarm)
-            labels = labels.Append(KeyValuePair.Create(LabelNames.Semantics, DataDefaults.Swarm));
+            labels = labels.Append(KeyValuePair.Create(LabelNames.Semantics, LabelNames.SwarmSemantics));
         var spec = new ServiceSpecDto
         {
             Name = stack.Naming.HostNameOf(key),
@@ -50,6 +49,7 @@ internal static class ServicePlanner
         var planned = new PlannedService(key, spec, service.Location)
         {
             Build = build, VolumesFrom = order.InheritedVolumes, RestartsWith = order.RestartsWith(),
+            MayFinish = SetupServices.MayFinish(service, stack),
         };
         var withHooks = new ServicePreStart(planned, service, stack).Plan();
         IgnoredKeys.Warn(service);

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Model;
 public static class DataDefaults
 {
     /// <summary>The value of <see cref="LabelNames.Semantics"/> that selects Swarm mode's behavior.</summary>
-    public const string Swarm = "swarm";
+    public const string Swarm = LabelNames.SwarmSemantics;
 
     /// <summary>A Kubernetes workload keeps the behavior of Kubernetes.</summary>
     public static bool ApplyTo(ServiceSpec spec) =>

@@ -36,6 +36,10 @@ public sealed record ServiceSpec
     /// <summary>Whether the service gets the data defaults that would change a running one, such as its placement or
     /// host name. Managers set this when a service is created. Not part of the API.</summary>
     [Key(11)] public bool HasDataDefaults { get; init; }
+
+    /// <summary>The service's Compose file does not show whether it is a server or a setup step, so its first run
+    /// decides. The request that creates the service sets this. Not part of the API's spec.</summary>
+    [Key(12)] public bool MayFinish { get; init; }
 }
 
 /// <summary>The part of a spec that describes each task. Changing it creates a new template revision.</summary>

@@ -27,6 +27,9 @@ public static class SpecDefaults
         var isGraceEchoed = spec.Template.Container.StopGracePeriod == shown.Template.Container.StopGracePeriod;
         if (defaults.StopGrace is not null && isGraceEchoed)
             spec = WithStopGrace(spec, grace: null);
+        if (stored is { MayFinish: true, Template.Restart: null }
+            && Canonical.Same(spec.Template.Restart!, Insert(stored.Template.Restart)))
+            spec = spec with { Template = spec.Template with { Restart = null } }; // or a setup step would repeat
         if (DefaultOrder.Of(stored) != UpdateOrder.StartFirst)
             return spec;
         return spec with

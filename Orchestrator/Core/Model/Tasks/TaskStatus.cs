@@ -117,6 +117,9 @@ public sealed record TaskStatus
         init => _rare = value == Claim ? _rare : _rare with { Claim = value };
     }
 
+    /// <summary>The program has exited with 0 after a signal through its engine, as from <c>docker stop</c>.</summary>
+    [Key(20)] public bool WasSignaled { get; init; }
+
     /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? StoredMessages.DetailsOf(this);
 

@@ -65,7 +65,8 @@ internal static class DeploymentRoutes
         ["record paths"] = new($"POST {Own}/stacks/{{name}}/paths", new(Verb.Update, "service"), call =>
             PathTableEndpoints.StoreAsync(call.Manager, call.Name, call.Body(PathJson.Wire.PathTableDto), call.Token)),
         [CreateService] = new("POST /services/create", new(Verb.Create, "service"), async call => call.Warn(
-            (await call.Services.CreateAsync(call.ServiceBody(), call.RegistryAuth, call.Token)).Warnings)),
+            (await call.Services.CreateAsync(call.ServiceBody(), call.RegistryAuth, call.Flag("mayFinish"), call.Token))
+            .Warnings)),
         [UpdateService] = new("POST /services/{name}/update", new(Verb.Update, "service"), UpdateServiceAsync),
         [RemoveService] = new("DELETE /services/{name}", new(Verb.Delete, "service"), async call =>
             call.Warn(await ServiceOperations.RemoveAsync(call.Manager, call.Name, call.Flag("single"), call.Token))),

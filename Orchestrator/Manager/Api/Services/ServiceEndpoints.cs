@@ -85,7 +85,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var services = new ServiceOperations(context, context.RequireManager(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var dto = await services.CreateAsync(body, RegistryHeader.Text(http), http.RequestAborted);
+        var dto = await services.CreateAsync(
+            body, RegistryHeader.Text(http), http.Flag("mayFinish"), http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceCreateResponseDto);
     }
 

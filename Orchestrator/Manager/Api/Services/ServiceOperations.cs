@@ -16,12 +16,14 @@ namespace Orchestrator.Manager.Api.Services;
 /// completes the body in place: see <see cref="OmittedFields"/>.</summary>
 internal sealed class ServiceOperations(ApiContext context, ManagerContext manager)
 {
+    /// <param name="mayFinish">see <see cref="ServiceSpec.MayFinish"/></param>
     public async Task<ServiceCreateResponseDto> CreateAsync(
-        ServiceSpecDto body, string? registryAuth, CancellationToken ct)
+        ServiceSpecDto body, string? registryAuth, bool mayFinish, CancellationToken ct)
     {
         var before = manager.State;
         var references = new StackReferences(manager, stored: null);
         var spec = references.Resolve(ServiceSpecMapper.FromDto(body)); // within a stack, NAME may mean STACK_NAME
+        spec = spec with { MayFinish = mayFinish };
         var (id, writeWarnings) = await ServiceWrites.CreateAsync(manager, spec, registryAuth ?? "", ct);
         var mountWarnings = await MountWarningsAsync(id, previous: null, ct);
         var warnings = Wire.OrNull(
@@ -40,6 +42,7 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
         var authOf = options.RegistryAuthFor(omitsPod: body.TaskTemplate?.Pod is null);
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(Complete(body, before, stored));
+        await CopiedProjects.RequireNoSwitchAsync(manager, stored, spec, ct);
         var writeWarnings = await ServiceWrites.UpdateAsync(manager, target, spec, authOf, ct, options.IsDeployment);
         // A deployment replaces the whole spec, which may affect maintenance pages. It also updates the migrations,
         // whereas an update of one service leaves them behind. Docker's client may be running "stack deploy".

@@ -56,6 +56,7 @@ internal static class ServiceWrites
         spec = spec with
         {
             Namespace = manager.Namespace, HasAutomaticOrder = true, HasDataDefaults = manager.State.AllowsNewFields(),
+            MayFinish = spec.MayFinish && SetupSteps.Allows(spec) && manager.State.AllowsNewFields(),
         };
         SpecValidator.Check(spec);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
@@ -257,6 +258,7 @@ internal static class ServiceWrites
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(spec, old.Spec);
         spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasDataDefaults = old.Spec.HasDataDefaults };
+        spec = spec with { MayFinish = old.Spec.MayFinish };
         var shown = DefaultsMapper.FilledSpecOf(state, old, userAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };

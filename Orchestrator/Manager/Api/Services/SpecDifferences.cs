@@ -33,6 +33,8 @@ internal static class SpecDifferences
     {
         var dto = ServiceSpecMapper.ToDto(SpecDefaults.Insert(ServiceFiles.WithoutReferences(spec)));
         dto.TaskTemplate!.Pod = null;
+        if (spec is { MayFinish: true, Template.Restart: null or { Condition: null } })
+            dto.TaskTemplate.RestartPolicy!.Condition = null; // stating "any" is a change for a possible setup step
         var tree = JsonSerializer.SerializeToNode(dto, WireJson.Default.ServiceSpecDto)!;
         // Kilobytes of base64 would hide the other changes.
         if (dto.TaskTemplate.ContainerSpec?.Privileges?.Seccomp?.Profile is { } profile)

@@ -33,7 +33,7 @@ internal static class OneShotWrites
         CancellationToken ct)
     {
         var state = manager.State;
-        if (manager.IsDryRun || !state.Services.Values.Any(service => OneShotHistory.MayBeKept(service.Spec)))
+        if (manager.IsDryRun || !state.Services.Values.Any(service => OneShotHistory.MayBeKept(service)))
         {
             await write(manager); // a deployment stages its own plan, after all of its writes
             return [];

@@ -24,7 +24,7 @@ internal static class ComposeDifferences
             if (oldMount is null && IsExternal(spec, mount) && !state.UnplacedVolumes.ContainsKey(name)
                 && VolumeWarnings.IsOnNoNode(state, name))
                 yield return Difference(ComposeDifferenceDto.MissingVolume, volume,
-                    $"no node has the external volume {volume}, so it is created empty");
+                    $"no node has the external volume {volume}, so it is created empty") with { EngineName = name };
             var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
             if (!wasShared && MayGetCopyPerNode(state, spec, mount))
                 yield return OfSharedVolume(state, name);

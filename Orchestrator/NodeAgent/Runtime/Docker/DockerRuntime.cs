@@ -181,6 +181,9 @@ public sealed class DockerRuntime(
     public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
         _shutdown.EndedWithEngineAsync(ended, ct);
 
+    public Task<bool> WasSignaledAsync(string containerId, CancellationToken ct) =>
+        _events.HasKillEventAsync(containerId, ct);
+
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
         await foreach (var change in _events.WatchAsync(ct))

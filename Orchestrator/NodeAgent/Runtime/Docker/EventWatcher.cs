@@ -38,6 +38,24 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
         }
     }
 
+    /// <summary>The engine records a signal only among its recent events.</summary>
+    public async Task<bool> HasKillEventAsync(string containerId, CancellationToken ct)
+    {
+        var filters = Filters.Write(("container", [containerId]), ("event", ["kill"]));
+        var now = EngineTime.Query(EngineTime.Nanoseconds(time.GetUtcNow()));
+        await using var stream = await client.OpenAsync($"events?since=1&until={now}&filters={filters}", ct);
+        try
+        {
+            return await JsonSerializer.DeserializeAsyncEnumerable(
+                stream, EngineJson.Default.Message, topLevelValues: true, ct)
+                .AnyAsync(message => message?.Action == "kill", ct);
+        }
+        catch (JsonException e)
+        {
+            throw EngineFailures.Unparsable(client.Endpoint, e);
+        }
+    }
+
     private async Task PumpAsync(ChangeHints hints, CancellationToken ct)
     {
         var cursor = new Cursor { LastEventNanoseconds = EngineTime.Nanoseconds(time.GetUtcNow() - Overlap) };
