@@ -101,7 +101,7 @@ public sealed class EngineGuardTests(bool isWorker)
     {
         _host.Context.Manager = null;
         _host.Node.Leader = _ => null;
-        Assert.That((await _host.SendAsync("POST", "/v1.41/volumes/prune")).Body, Does.Contain("no image or named volume was deleted"));
+        Assert.That((await _host.SendAsync("POST", "/v1.41/volumes/prune")).Body, Does.Contain("no image or volume was deleted"));
         Assert.That(Removals, Is.Empty);
     }
 

@@ -35,7 +35,6 @@ public sealed class NamespaceScopeTests
         ["Volumes/SecondWriters.cs"] = "finds claims on the hosts' paths, and names none of another namespace",
         ["Services/ServiceWrites.cs"] = "plans against all tasks, and reports the caller's service",
         ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
-        ["Volumes/ImageVolumeWarnings.cs"] = "reads the service that the request has just written",
         ["Volumes/VolumeEndpoints.cs"] = "lists a drain's moves of all namespaces only for callers who may drain",
         ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
     };

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "6f769f5b109b2714c6b28ff70cf6f2bf530a47e070eb5bc41fcc54a718bbdbfb";
+    private const string Fingerprint = "027569d6355f7357aa288cbf57425e430924f05a6117012080c241bc292ba68f";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -48,13 +48,23 @@ public sealed class ComposeVolumeTests
     }
 
     [Test]
-    public async Task An_image_that_cannot_be_read_gets_a_warning()
+    public async Task The_volumes_of_an_image_that_cannot_be_read_are_left_to_the_managers()
     {
         _areImagesUnknown = true;
-        Assert.That(await DeployAsync("image: db"), Does.Contain("Warning: data in a VOLUME of db:latest is not kept"));
+        Assert.That(await DeployAsync("image: db"), Does.Not.Contain("Warning"));
+        Assert.That(DataDefaults.ApplyTo(_commands.Cluster.State.Services.Values.Single().Spec));
     }
 
-    [TestCase("image: db", "", Key), TestCase("image: app, volumes: [/store]", "", Key), TestCase("image: db", Key, "")]
+    [Test]
+    public async Task The_key_can_be_added_while_the_managers_keep_an_images_volume()
+    {
+        await DeployAsync("image: db", "");
+        await DeployAsync("image: db");
+        var owner = new ImageVolumeOwner { Service = "shop_app", Slot = 1, Path = "/store" };
+        Assert.That(_commands.Cluster.State.Volumes.Values.Single().Name, Is.EqualTo(owner.VolumeName()));
+    }
+
+    [TestCase("image: db", Swarm, Key), TestCase("image: app, volumes: [/store]", "", Key), TestCase("image: db", Key, "")]
     public async Task Changing_the_key_is_refused_while_it_would_abandon_data(string service, string first, string second)
     {
         await DeployAsync(service, first);

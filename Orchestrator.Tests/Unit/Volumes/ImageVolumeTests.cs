@@ -1,55 +1,387 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Volumes;
-using Orchestrator.Manager.Sessions;
-using Orchestrator.Tests.Unit.Tasks;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
+/// <summary>Each service's image has <c>VOLUME /data</c>. The first task runs on node a, the busiest node.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class ImageVolumeTests
 {
-    [TestCase("/db", true, "linux/amd64")]
-    [TestCase("/other", true, "linux/amd64", "linux/arm64")]
-    [TestCase("/db/data", false, "linux/amd64")]
-    public async Task Creating_a_service_warns_unless_a_mount_has_the_volumes_path(
-        string target, bool warns, params string[] platforms)
+    private const string Name = "app.data-1";
+
+    private readonly MovingCluster _moving = new();
+    private readonly Dictionary<TaskId, string> _mounted = [];
+    private readonly HashSet<string> _written = [];
+    private bool _isDatabase;
+    private bool _writesWhenStopped;
+    private ServiceId _app;
+
+    public ImageVolumeTests() => Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+
+    private VolumeCluster Cluster => _moving.Cluster;
+
+    private StateSnapshot State => Cluster.State;
+
+    private ServiceTask Running => Cluster.Plane.Running(_app).Single(task => !State.Node(task.NodeId)!.IsDown);
+
+    /// <summary>Identifies the data that the running task sees.</summary>
+    private string Data => State.Volumes.Values.FirstOrDefault(
+        copy => copy.NodeId == Running.NodeId && copy.EngineName == _mounted[Running.Id])?.LineageId ?? $"new in {Running.Id}";
+
+    private string[] Problems => [.. VolumeProblems.Of(State).Select(problem => $"{problem.Finding}")];
+
+    [Test]
+    public void Written_data_stays_with_its_replica_through_crashes_updates_scaling_and_removal()
     {
-        await using var host = await ApiHost.StartManagerAsync();
-        await using var registry = await RegistryServer.StartAsync();
-        registry.MoreConfig = ""","Volumes":{"/db/data/":{}}""";
-        var digest = registry.Push("db", "1", platforms);
-        await host.GetAsync($"/distribution/{registry.Host}/db:1/json");
-
-        var answer = await host.PostAsync("/services/create", $$"""
-            { "Name": "db", "TaskTemplate": { "ContainerSpec": { "Image": "{{registry.Host}}/db:1@{{digest}}",
-              "Mounts": [{ "Type": "volume", "Source": "data", "Target": "{{target}}" }] } } }
-            """);
-
-        Assert.That(answer.Status, Is.EqualTo(201), answer.Body);
-        Assert.That(answer.Body.Contains("mount a named volume at /db/data"), Is.EqualTo(warns), answer.Body);
+        var data = CreateAndWrite();
+        Action[] replacements =
+        [
+            () => Cluster.Report(Running, TaskState.Failed),
+            () => Cluster.Update(_app),
+            () => Array.ForEach([0, 1], replicas => Cluster.Scale(_app, replicas)),
+            () =>
+            {
+                Cluster.Remove(_app);
+                _app = Cluster.Plane.AddService("app", 1);
+            },
+        ];
+        foreach (var replace in replacements)
+        {
+            var before = Running.Id;
+            replace();
+            Cluster.Run();
+            Assert.That((Running.Id == before, Data, Cluster.NodesOf(_app)), Is.EqualTo((false, data, "a")));
+        }
+        Assert.That(Cluster.Copies, Is.EqualTo(new[] { $"{Name} a" }));
     }
 
     [Test]
-    public void The_task_the_doctor_and_a_backup_name_the_volume_that_a_node_reports()
+    public void Each_replica_has_its_own_volume_and_scaling_down_keeps_the_lowest_slots()
     {
-        var cluster = new VolumeCluster();
-        var task = cluster.Plane.Running(cluster.Create("db", VolumeCluster.Named("db"))).Single();
-        var node = new TaskStory(cluster.AssignmentOf(task) with { StoredStatus = new() })
-        {
-            OnStart = container => container with { AnonymousVolumes = ["/db/data"] },
-        };
-        node.Run();
-        var status = node.Status with { Timestamp = cluster.Plane.Now };
-        var report = new ReportedStatus(task.NodeId!.Value, new() { TaskId = task.Id, Status = status });
-        cluster.Plane.Apply([.. StatusDecision.Decide(cluster.State, [report], cluster.Plane.Now)]);
+        Create();
+        Cluster.Scale(_app, 3);
+        Array.ForEach([.. Cluster.Plane.Running(_app)], Write);
+        var before = Cluster.Plane.Running(_app).Select(task => _mounted[task.Id]).ToArray();
 
-        var state = cluster.State;
-        string?[] texts =
-        [
-            new TaskMapper(state).ToDto(state.Task(task.Id)!).Status.Notice,
-            ImageVolumeDiagnosis.Of(state).Single().Fix,
-            AnonymousVolumeWarnings.WarningOf(state, state.Volumes.Values.Single()),
-        ];
-        Assert.That(texts, Has.All.Contain("at /db/data itself (the mount at /db does not include it)"));
+        Cluster.Update(_app);
+        Assert.That(Cluster.Plane.Running(_app).Select(task => _mounted[task.Id]), Is.EqualTo(before).And.Unique);
+        Cluster.Scale(_app, 1);
+        Assert.That(_mounted[Running.Id], Is.EqualTo(before[0]));
+    }
+
+    [Test]
+    public void A_global_service_keeps_a_volume_on_each_node()
+    {
+        Cluster.ImageVolumesOf = Observe;
+        _app = Cluster.Plane.AddService("app", 1, spec => spec with { Mode = new() { Kind = ModeKind.Global } });
+        Cluster.Run();
+        Array.ForEach([.. Cluster.Plane.Running(_app)], Write);
+        var before = Cluster.Plane.Running(_app).ToDictionary(task => task.NodeId!.Value, task => _mounted[task.Id]);
+
+        Cluster.Update(_app);
+
+        Assert.That(Cluster.Plane.Running(_app).ToDictionary(task => task.NodeId!.Value, task => _mounted[task.Id]), Is.EquivalentTo(before));
+        Assert.That(before, Has.Count.EqualTo(3));
+    }
+
+    [TestCase(UpdateOrder.StopFirst), TestCase(UpdateOrder.StartFirst)]
+    public void A_first_write_during_the_stop_reaches_the_next_task(UpdateOrder order)
+    {
+        Create(spec => spec with { Update = new() { Order = order } });
+        var (volume, started) = (_mounted[Running.Id], _mounted.Count);
+        _writesWhenStopped = true;
+        Cluster.ImageVolumesOf = (task, state) =>
+        {
+            _writesWhenStopped &= !_written.Contains(volume);
+            return Observe(task, state);
+        };
+
+        Cluster.Update(_app);
+
+        Assert.That((_mounted[Running.Id], Problems.Length), Is.EqualTo((volume, 0)));
+        Assert.That(State.Service(_app)!.UpdateStatus!.State, Is.EqualTo(UpdateState.Completed));
+        var withoutData = State.TasksOf(_app).Values.Count(task => task.RunningSince is not null && _mounted[task.Id] != volume);
+        Assert.That(withoutData, Is.EqualTo(order == UpdateOrder.StartFirst ? 1 : 0), $"of {started}");
+    }
+
+    [Test]
+    public void If_two_tasks_have_written_the_older_data_is_mounted_and_a_problem_names_the_other()
+    {
+        Create(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst } });
+        var volume = _mounted[Running.Id];
+        _writesWhenStopped = true;
+
+        Cluster.Update(_app);
+
+        Assert.That(_mounted[Running.Id], Is.EqualTo(volume));
+        var other = State.Volumes.Values.Single(copy => copy.IsStale);
+        Assert.That(Problems, Has.One.Contain($"--copy {other.EngineName} {Name}"));
+    }
+
+    [Test]
+    public void A_written_volume_stops_first_and_the_update_says_so()
+    {
+        CreateAndWrite(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst } });
+
+        Assert.That(MostTasksDuringUpdate(), Is.EqualTo(1));
+        Assert.That(VolumeWarnings.Of(State.Service(_app)!.Spec, State), Has.One.Contain("stop first").And.One.Contain("tmpfs"));
+    }
+
+    [Test]
+    public void An_unwritten_volume_is_renewed_pins_nothing_and_keeps_start_first()
+    {
+        Create(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst } });
+        var volume = _mounted[Running.Id];
+
+        Assert.That(MostTasksDuringUpdate(), Is.EqualTo(2));
+        Assert.That((_mounted[Running.Id] == volume, Cluster.NodesOf(_app) == "a"), Is.EqualTo((false, false)));
+        Assert.That(State.Volumes, Is.Empty);
+    }
+
+    [TestCase(false, null), TestCase(true, null), TestCase(false, "0s")]
+    public void A_drain_moves_the_data(bool isDatabase, string? deadline)
+    {
+        _isDatabase = isDatabase;
+        var data = CreateAndWrite();
+        Assert.That(new VolumeView(State).Describe(State.Volumes.Values.Single()).MovesInDrain, Is.True);
+
+        Cluster.Plane.ChangeNode("a", node => node with
+        {
+            Spec = node.Spec with
+            {
+                Availability = Availability.Drain, Labels = deadline is null ? StringMap.Empty : StringMap.Empty.Add(LabelNames.DrainDeadline, deadline),
+            },
+        });
+        Cluster.Run();
+        Assert.That(Cluster.NodesOf(_app), Is.EqualTo(deadline is null ? "a" : ""), "it runs until its data is copied");
+        _moving.Run();
+
+        Assert.That((Cluster.NodesOf(_app) == "a", Data, Problems.Length), Is.EqualTo((false, data, 0)));
+    }
+
+    [Test]
+    public void A_drain_without_another_node_ends_and_the_data_moves_once_there_is_one()
+    {
+        var data = CreateAndWrite();
+        Cluster.Set(Availability.Pause, "b", "c");
+        Cluster.Set(Availability.Drain, "a");
+        _moving.Run();
+        Assert.That(Cluster.NodesOf(_app), Is.Empty);
+
+        Cluster.Set(Availability.Active, "c");
+        _moving.Run();
+        Assert.That((Cluster.NodesOf(_app), Data), Is.EqualTo(("c", data)));
+    }
+
+    [Test]
+    public void A_drain_leaves_it_beside_a_named_volume()
+    {
+        CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
+        Cluster.Set(Availability.Drain, "a");
+        _moving.Run();
+
+        Assert.That((Cluster.NodesOf(_app), string.Join(", ", Cluster.Copies)), Is.EqualTo(("", $"{Name} a, files a")));
+    }
+
+    [Test]
+    public void The_data_follows_a_new_constraint()
+    {
+        var data = CreateAndWrite();
+        Cluster.Update(_app, spec => VolumeCluster.Only(spec, "c"));
+        _moving.Run();
+
+        Assert.That((Cluster.NodesOf(_app), Data), Is.EqualTo(("c", data)));
+    }
+
+    [Test]
+    public void A_database_waits_for_its_dead_host()
+    {
+        _isDatabase = true;
+        var data = CreateAndWrite();
+
+        Cluster.Set(NodeState.Down, "a");
+        Assert.That((Cluster.NodesOf(_app), Cluster.ReasonOf(_app).Contains(Name)), Is.EqualTo(("", true)));
+        Cluster.Set(NodeState.Ready, "a");
+        Assert.That(Data, Is.EqualTo(data));
+    }
+
+    [Test]
+    public void A_cache_survives_a_dead_host_and_a_problem_names_the_way_back_to_its_data()
+    {
+        var data = CreateAndWrite();
+        var kept = State.Volumes.Values.Single();
+
+        Cluster.Set(NodeState.Down, "a");
+        Write(Running);
+        Assert.That((Cluster.NodesOf(_app) == "a", Data == data), Is.EqualTo((false, false)));
+        Assert.That(Problems, Has.One.Contain($"swarmnet volume reset --node {kept.Hostname} --copy {kept.EngineName} {Name}"));
+        var newer = Data;
+        Cluster.Set(NodeState.Ready, "a");
+        Cluster.Update(_app);
+        Assert.That(Data, Is.EqualTo(newer), "it does not return to the outdated data by itself");
+
+        Cluster.Scale(_app, 0);
+        Cluster.AddToEngine("a", kept.EngineName, kept.Id);
+        Cluster.Write(Name, writes => writes.ResetTo(State.Nodes["a"], kept.EngineName));
+        Cluster.Scale(_app, 1);
+        Assert.That((Data, Problems.Length), Is.EqualTo((data, 0)));
+    }
+
+    [TestCase(false), TestCase(true)]
+    public void Only_a_database_waits_for_a_deleted_volume(bool isDatabase)
+    {
+        _isDatabase = isDatabase;
+        CreateAndWrite();
+        Cluster.Run();
+        var copy = State.Volumes.Values.Single();
+        Assert.That(copy.IsActive, "a node lists an anonymous volume only once it has an identity");
+
+        Cluster.AddToEngine("a", copy.EngineName, copy.Id);
+        Cluster.Run();
+        Cluster.Report("a", _ => new());
+        Cluster.Run();
+
+        Assert.That(State.Volumes.Values.Any(other => other.IsActive), Is.EqualTo(isDatabase));
+    }
+
+    [TestCase(LabelNames.Semantics, DataDefaults.Swarm), TestCase(WorkloadLabels.Origin, "Deployment/app"), TestCase("swarmnet.run", "on-change")]
+    public void Swarm_modes_semantics_workloads_and_one_shots_keep_nothing(string label, string value)
+    {
+        Create(spec => spec with { Labels = spec.Labels.Add(label, value) });
+        Write(Running);
+
+        Assert.That(State.Volumes, Is.Empty);
+    }
+
+    [Test]
+    public void A_job_starts_fresh()
+    {
+        (Cluster.ImageVolumesOf, _writesWhenStopped) = (Observe, true);
+        _app = Cluster.Plane.AddService("app", 1, spec => spec with { Mode = new() { Kind = ModeKind.ReplicatedJob, TotalCompletions = 1, MaxConcurrent = 1 } });
+        Cluster.Run();
+
+        Assert.That((_written.Count, State.Volumes.Count), Is.EqualTo((1, 0)));
+    }
+
+    [Test]
+    public void A_service_that_has_opted_out_does_not_return_to_its_old_data()
+    {
+        var data = CreateAndWrite();
+        Cluster.Update(_app, spec => spec with { Labels = spec.Labels.Add(LabelNames.Semantics, DataDefaults.Swarm) });
+        Cluster.Update(_app, spec => spec with { Labels = StringMap.Empty });
+
+        Assert.That((Data == data, Problems.Length), Is.EqualTo((false, 0)));
+    }
+
+    [Test]
+    public void A_mount_at_the_path_takes_its_place_until_a_rollback()
+    {
+        var data = CreateAndWrite();
+        Func<ServiceSpec, ServiceSpec> mount = spec => VolumeCluster.Mounting(spec, new Mount { Type = MountType.Tmpfs, Target = "/data/" });
+        Assert.That(VolumeWarnings.Of(mount(State.Service(_app)!.Spec), State), Has.One.Contain($"kept in volume {Name}"));
+
+        Cluster.Update(_app, mount);
+        Assert.That(Cluster.AssignmentOf(Running).Template.Container.Mounts.Single().Type, Is.EqualTo(MountType.Tmpfs));
+        Cluster.Update(_app, spec => VolumeCluster.Mounting(spec));
+        Assert.That(Data, Is.EqualTo(data));
+    }
+
+    [Test]
+    public void A_mount_by_name_as_with_Composes_semantics_gets_the_kept_data()
+    {
+        var data = CreateAndWrite();
+        Cluster.Update(_app, spec => VolumeCluster.Mounting(spec, new Mount { Type = MountType.Volume, Source = "app.data-{{.Task.Slot}}", Target = "/data" }));
+
+        Assert.That(Data, Is.EqualTo(data));
+    }
+
+    [Test]
+    public void It_is_not_deleted_while_its_service_is_scaled_to_zero()
+    {
+        CreateAndWrite();
+        Cluster.Scale(_app, 0);
+        var request = EngineUses.ForRemoval([State.Volumes.Values.Single().EngineName]);
+
+        Assert.That(EngineUses.Of(State, State.Nodes["a"], request).KeptVolumes.Values, Has.One.Contain("in use by service app"));
+        Cluster.Remove(_app);
+        Assert.That(EngineUses.Of(State, State.Nodes["a"], request).KeptVolumes, Is.Empty);
+    }
+
+    [TestCase(false), TestCase(true)]
+    public void It_is_saved_with_the_files_of_the_replicas_named_volume(bool isDump)
+    {
+        CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
+        var policy = new BackupPolicy
+        {
+            Meta = ObjectMeta.New(Cluster.Plane.Now), Volume = "files",
+            Settings = new() { Repository = new() { Location = "/backups", PasswordSecret = "key" }, Command = isDump ? ["dump"] : [] },
+        };
+        Cluster.Plane.Apply(Change.Create(policy));
+
+        string[] expected = isDump ? ["files"] : ["files", Name];
+        Assert.That(new BackupCatalog(State).VolumesOf(policy), Is.EqualTo(expected));
+        var group = RunGroups.Create(State, BackupScheduler.NewRun(policy, "files", "run", Cluster.Plane.Now), Cluster.Plane.Now);
+        Assert.That(group.Select(run => run.Volume), Is.EqualTo(expected));
+    }
+
+    private void Create(Func<ServiceSpec, ServiceSpec>? change = null)
+    {
+        Cluster.Set(Availability.Pause, "b", "c");
+        Cluster.Plane.AddService("load", 3);
+        Cluster.Run();
+        Cluster.ImageVolumesOf = Observe;
+        _app = Cluster.Plane.AddService("app", 1, change);
+        Cluster.Run();
+        Cluster.Set(Availability.Active, "b", "c");
+    }
+
+    private string CreateAndWrite(Func<ServiceSpec, ServiceSpec>? change = null)
+    {
+        Create(change);
+        Write(Running);
+        return Data;
+    }
+
+    private void Write(ServiceTask task)
+    {
+        _written.Add(_mounted[task.Id]);
+        Cluster.Report(task, TaskState.Running);
+    }
+
+    private int MostTasksDuringUpdate()
+    {
+        var most = 0;
+        Cluster.ImageVolumesOf = (task, state) =>
+        {
+            var others = State.TasksOf(_app).Values.Count(other => other.Id != task.Id && other.Status.State == TaskState.Running);
+            most = Math.Max(most, state == TaskState.Running && task.ServiceId == _app ? others + 1 : 0);
+            return Observe(task, state);
+        };
+        Cluster.Update(_app);
+        return most;
+    }
+
+    /// <summary>A container keeps the mounts of its creation.</summary>
+    private ImmutableArray<ImageVolume> Observe(ServiceTask task, TaskState state)
+    {
+        if (State.SpecOf(task).Name != "app")
+            return [];
+        var anonymous = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(task.Key)));
+        if (!_mounted.ContainsKey(task.Id))
+            _mounted[task.Id] = Cluster.AssignmentOf(task).Template.Container.Mounts
+                .FirstOrDefault(mount => MountSources.Normalize(mount.Target) == "/data")?.Source ?? anonymous;
+        var hasStarted = state is TaskState.Running or TaskState.Complete || task.RunningSince is not null;
+        if (_mounted[task.Id] != anonymous || !hasStarted)
+            return [];
+        if (_writesWhenStopped && state.IsTerminal())
+            _written.Add(anonymous);
+        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase }];
     }
 }

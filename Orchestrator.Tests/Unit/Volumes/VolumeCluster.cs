@@ -27,6 +27,9 @@ internal sealed class VolumeCluster
     /// <summary>The claim that a node finds in a container that it has created.</summary>
     public Func<ContainerSpec, WriterClaim?> ClaimOf { get; set; } = _ => null;
 
+    /// <summary>What a node reports about a task that enters the state.</summary>
+    public Func<ServiceTask, TaskState, ImmutableArray<ImageVolume>> ImageVolumesOf { get; set; } = (_, _) => [];
+
     /// <summary><c>data a</c>, <c>data b stale</c></summary>
     public string[] Copies => [.. State.Volumes.Values.Select(copy => $"{copy.Name} {copy.NodeId}{(copy.IsStale ? " stale" : "")}")];
 
@@ -138,7 +141,10 @@ internal sealed class VolumeCluster
             foreach (var mount in AssignmentOf(task).Template.Container.Mounts)
                 if (mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) is { } id)
                     AddToEngine(task.NodeId!.Value.Value, mount.Source, id);
-        var status = new TaskStatus { State = state, Timestamp = Plane.Now, Container = state == TaskState.Rejected ? null : new() };
+        var status = new TaskStatus
+        {
+            State = state, Timestamp = Plane.Now, Container = state == TaskState.Rejected ? null : new(), Volumes = ImageVolumesOf(task, state),
+        };
         status = status with { Claim = task.Status.Claim ?? ClaimOf(State.SpecOf(task).Template.Container) };
         Plane.Apply([.. StatusDecision.Decide(State, [new(task.NodeId!.Value, new() { TaskId = task.Id, Status = status })], Plane.Now)]);
     }

@@ -19,7 +19,7 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
     /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
     public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
     {
-        var observer = new ServiceObserver(cli, printer);
+        var observer = new ServiceObserver(cli);
         var failures = new FailureReporter(cli, printer);
         var reader = new RolloutReader(isRollback, AwaitsReplicas);
         var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))

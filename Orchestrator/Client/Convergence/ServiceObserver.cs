@@ -6,7 +6,7 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Convergence;
 
-internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
+internal sealed class ServiceObserver(Invocation cli)
 {
     private const int PollsBetweenNodeLists = 5;
 
@@ -17,7 +17,7 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
     private IReadOnlyList<NodeDto> _nodes = [];
     private int _polls;
 
-    /// <summary>Takes the warnings of tasks that it covers.</summary>
+    /// <summary>Learns which services have exited.</summary>
     public ComposeHint? Hint { get; init; }
 
     public async Task<ServiceSnapshot> ReadAsync(string id, CancellationToken ct)
@@ -49,20 +49,10 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         return (current, [.. outdated.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
 
-    /// <summary>Shows new task warnings. A node may find image problems that the managers could not see.</summary>
-    private void ShowWarnings(ServiceDto service, IEnumerable<TaskDto> tasks)
-    {
-        var warnings = tasks.Where(task => Hint?.Take(service, task) != true)
-            .SelectMany(task => task.Status.Warnings ?? []).Except(cli.ShownWarnings).ToList();
-        if (warnings.Count == 0)
-            return;
-        printer?.Erase();
-        cli.Warn(warnings);
-    }
-
     private ServiceSnapshot Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated)
     {
-        ShowWarnings(service, tasks);
+        foreach (var task in tasks)
+            Hint?.Observe(service, task);
         return Combine(service, tasks, _nodes) with { Outdated = [.. outdated.Select(Observe)] };
     }
 

@@ -33,7 +33,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
     {
         var readers = services.ToImmutableSortedDictionary(
             name => name, name => new RolloutReader(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
-        var observer = new ServiceObserver(cli, printer) { Hint = Hint };
+        var observer = new ServiceObserver(cli) { Hint = Hint };
         var failures = new FailureReporter(cli, printer);
         var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
         {

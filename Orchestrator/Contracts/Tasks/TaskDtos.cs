@@ -64,12 +64,6 @@ public sealed record TaskStatusDto
     /// <summary>Not in Docker's API: true if <see cref="Notice"/> names a volume without its uploaded files.</summary>
     public bool? UploadsNotApplied { get; set; }
 
-    /// <summary>Not in Docker's API: risks to the task's data. <see cref="Notice"/> includes them.</summary>
-    public IReadOnlyList<string>? Warnings { get; set; }
-
-    /// <summary>Not in Docker's API: the image's <c>VOLUME</c> paths that no mount covers.</summary>
-    public IReadOnlyList<string>? ImageVolumes { get; set; }
-
     /// <summary>Not in Docker's API: the limit that keeps an update or a drain from stopping the task.</summary>
     public string? StopBlockedBy { get; set; }
 

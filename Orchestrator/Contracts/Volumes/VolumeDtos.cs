@@ -118,6 +118,9 @@ public sealed record VolumeCopyDto
     /// <summary>The tasks in <see cref="UsedBy"/> that restart elsewhere without data if the node is lost.</summary>
     public IReadOnlyList<string> FailsOver { get; set; } = [];
 
+    /// <summary>True for a replica's image volume that any drain of its node would move.</summary>
+    public bool? MovesInDrain { get; set; }
+
     /// <summary>The move, backup or restore in progress, such as <c>being moved to node host2</c>.</summary>
     public string? Operation { get; set; }
 

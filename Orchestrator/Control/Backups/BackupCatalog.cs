@@ -36,9 +36,23 @@ public sealed class BackupCatalog(StateSnapshot state)
     public static Volume[] ActiveCopies(StateSnapshot state, string ns, string volume) =>
         [.. state.CopiesOf(EngineNames.Of(ns, volume)).Where(copy => copy.IsActive)];
 
-    public BackupPolicy? PolicyOf(string ns, string volume) => state.BackupPolicyNamed(ns, volume)
+    public BackupPolicy? PolicyOf(string ns, string volume) => StatedPolicyOf(ns, volume) ?? state
+        .CopiesOf(EngineNames.Of(ns, volume)).Select(InheritedPolicyOf).FirstOrDefault(policy => policy is not null);
+
+    private BackupPolicy? StatedPolicyOf(string ns, string volume) => state.BackupPolicyNamed(ns, volume)
         ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(pair => pair.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
+
+    /// <summary>A kept image volume is saved with the files of the named volumes that its replica writes to.</summary>
+    private BackupPolicy? InheritedPolicyOf(Volume copy) =>
+        copy.Owner is { Slot: > 0 } owner && KeptVolumes.ServiceOf(state, copy) is { } service
+            ? VolumeMounts.Of(service.Spec, service.Id, owner.Slot).Where(mount => !mount.Mount.ReadOnly)
+                .Select(mount => StatedPolicyOf(copy.Namespace, EngineNames.DisplayName(mount.Name)))
+                .FirstOrDefault(policy => policy is { Settings.Command.IsEmpty: true })
+            : null;
+
+    private IEnumerable<string> KeptVolumesIn(string ns) =>
+        FeatureIndex.ImageVolumesIn(state, ns).Select(copy => copy.DisplayName);
 
     public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string ns, string pattern) => state.Volumes
         .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(pair => pair.Value)
@@ -54,7 +68,8 @@ public sealed class BackupCatalog(StateSnapshot state)
     public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster
         ? [""]
         : CopiesMatching(state, policy.Namespace, policy.Volume)
-            .Select(copy => policy.Settings.DumpsOneReplica ? policy.Volume : copy.DisplayName).Distinct()
+            .Select(copy => policy.Settings.DumpsOneReplica ? policy.Volume : copy.DisplayName)
+            .Union(KeptVolumesIn(policy.Namespace).Where(name => StatedPolicyOf(policy.Namespace, name) is null))
             .Where(name => PolicyOf(policy.Namespace, name)?.Key == policy.Key);
 
     public IEnumerable<BackupRun> BackupsOf(string ns, string volume) =>

@@ -56,8 +56,7 @@ internal sealed class BackupPreparation(
         return listing.IsNewRepository || isStillSubstitute;
     }
 
-    /// <summary>Records the accepted lineage ID. Warns if the volume has another one, or if the backup will miss data
-    /// that the tasks keep in anonymous volumes.</summary>
+    /// <summary>Records the accepted lineage ID. Warns if the volume has another one.</summary>
     private BackupRun CheckVolume(BackupRun run)
     {
         if (VolumeOf(run) is not { } volume)
@@ -69,9 +68,6 @@ internal sealed class BackupPreparation(
             volume = MarkReplacedIfOutdated(run, volume);
         if (volume.LineageId != acceptedLineageId)
             _warnings.Add(ReplacedWarning(run));
-        var savesFiles = !first.IsDump;
-        if (savesFiles && AnonymousVolumeWarnings.WarningOf(state, volume) is { Length: > 0 } unsaved)
-            _warnings.Add(unsaved);
         return run with { LineageId = acceptedLineageId };
     }
 

@@ -14,6 +14,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>The dead node's copies, beginning with those that are already being restored.</summary>
     private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
+        .Where(copy => HasPolicy(copy) || !IsLeftBehind(copy))
         .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null);
 
     /// <param name="state">scoped to one namespace</param>
@@ -99,6 +100,12 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>For a replica, this may be a dump of the whole database.</summary>
     public BackupRun? LastBackupOf(string volume) => _catalog.LastSuccessOf(ns, _catalog.BackupNameOf(ns, volume));
+
+    /// <summary>A kept image volume for which its replica does not wait, at least once its other data is restored.
+    /// </summary>
+    private bool IsLeftBehind(Volume copy) => copy.Owner is { } owner
+        && KeptVolumes.KeeperOf(state, copy) is { } service
+        && (!owner.IsDatabase || KeptVolumes.OtherDataOf(state, service, copy).Count > 0);
 
     private bool HasPolicy(Volume copy) => _catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not null;
 

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Backups;
 internal sealed partial class MountingReplicas(StateSnapshot state, string ns)
 {
     private Service[] Services => field ??=
-        [.. state.Services.Values.Where(service => service.Namespace == ns && service.Spec.Template.HasMounts())];
+        [.. state.Services.Values.Where(service => service.Namespace == ns && state.HasMounts(service.Spec))];
 
     /// <param name="volume">without a namespace prefix</param>
     /// <returns>for each replica, its service and all of its volume mounts</returns>
@@ -21,7 +21,7 @@ internal sealed partial class MountingReplicas(StateSnapshot state, string ns)
         var (name, slots) = (EngineNames.Of(ns, volume), GuessSlots([.. knownUsers, volume]));
         return from service in Services
                from slot in slots
-               let mounts = VolumeMounts.Of(service.Spec, service.Id, slot)
+               let mounts = VolumeMounts.Of(state, service.Spec, service.Id, slot)
                where mounts.Any(mount => mount.Name == name && AppliesToSlot(mount, service, slot))
                select (service, mounts);
 

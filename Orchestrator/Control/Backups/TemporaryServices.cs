@@ -23,7 +23,8 @@ internal static class TemporaryServices
         var spec = new ServiceSpec
         {
             Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
-            Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key))),
+            Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key)))
+                .Add(LabelNames.Semantics, DataDefaults.Swarm), // it must leave no volume behind
             Template = original.Template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
                 with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
         };

@@ -13,17 +13,25 @@ public sealed class NodeController : IController
 
     public string Name => "nodes";
 
-    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
+    public TableSet Watches { get; } =
+        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Volumes, Table.VolumeMoves);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         if (change.Keys is not { } keys || keys.Any(key => key.Table == Table.Clusters))
             return change.Snapshot.Nodes.Keys;
+        var drained = new Lazy<string[]>(() => change.Snapshot.Volumes.IsEmpty ? [] :
+        [
+            .. change.Snapshot.Nodes.Values.Where(node => node.Spec.Availability == Availability.Drain)
+                .Select(node => node.Key),
+        ]);
         return keys.SelectMany(key => key.Table switch
         {
-            Table.Nodes => [key.Key],
+            // Whether a drain keeps a task also depends on its volumes, their moves, and the nodes that can take them.
+            Table.Nodes => [key.Key, .. drained.Value],
+            Table.Volumes or Table.VolumeMoves => drained.Value,
             Table.Tasks when DrainedNodeOf(change.Snapshot, key.Key) is { } node => [node],
-            Table.Services => NodesOnFailoverChange(new ServiceId(key.Key), change.Snapshot, before),
+            Table.Services => drained.Value.Concat(NodesOnFailoverChange(new(key.Key), change.Snapshot, before)),
             _ => [],
         });
     }

@@ -7,11 +7,11 @@ namespace Orchestrator.Control.Safety;
 /// response lists what services still need, and the Docker volume that has each mount's current data. Pure.</summary>
 public static class EngineUses
 {
-    public static EngineUseRequest ForRemoval(IEnumerable<string> volumes) => new() { RemovedVolumes = Named(volumes) };
+    public static EngineUseRequest ForRemoval(IEnumerable<string> volumes) => new() { RemovedVolumes = [.. volumes] };
 
     public static EngineUseRequest ForMount(IEnumerable<string> volumes) => new() { MountedVolumes = Named(volumes) };
 
-    /// <summary>The cluster does not track anonymous volumes, so those need no response from the managers.</summary>
+    /// <summary>An anonymous volume has one copy, so mounting it needs no response from the managers.</summary>
     private static ImmutableArray<string> Named(IEnumerable<string> volumes) =>
         [.. volumes.Where(name => !VolumeInventory.IsAnonymous(name))];
 

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes;
+
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Collects optimistic concurrency checks on the ready tasks that a decision's stops rely on. If two decisions
@@ -42,6 +44,6 @@ internal sealed class StopPreconditions(StateSnapshot state, TaskAvailability av
     }
 
     private bool MayUseLockedVolume(ServiceTask task) =>
-        (TaskAvailability.HasDependencies(task) || state.SpecOf(task).Template.HasMounts())
+        (TaskAvailability.HasDependencies(task) || state.HasMounts(state.SpecOf(task)))
         && state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Lock is not null);
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Scheduling.Preemption;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -111,7 +112,7 @@ internal sealed class GroupPlacement(SchedulingCycle cycle, TaskGroup group, Lis
         cycle.Accept(index, new Placed(task, node.Node, Context.LastAllocation)
         {
             Addresses = request.Networks.IsEmpty ? [] : cycle.Networks.AllocateAddresses(request.Networks),
-            Volumes = request.Spec.Template.HasMounts() ? cycle.Volumes.Bind(task, node.Node) : [],
+            Volumes = cycle.State.HasMounts(request.Spec) ? cycle.Volumes.Bind(task, node.Node) : [],
         });
         cycle.Retained.MarkPlaced(task);
         if (_neededServices is not null)

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes;
+
 namespace Orchestrator.Control.Services;
 
 /// <summary>Finds replacement tasks that a node may start as soon as their old task on that node has stopped, without
@@ -21,6 +23,7 @@ internal sealed class LocalHandovers(TaskPlan plan)
             || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
             return null;
         var others = Unfinished[task.SlotKey].Where(other => other.Id != task.Id).ToArray();
-        return others is [{ Desired: > TaskState.Complete } stopping] && stopping.NodeId == id ? stopping : null;
+        return others is [{ Desired: > TaskState.Complete } stopping] && stopping.NodeId == id
+            && !KeptVolumes.MayYetKeep(state, stopping) ? stopping : null;
     }
 }

@@ -40,8 +40,8 @@ internal static class Scaling
     private static bool NeedsContiguousSlots(TaskPlan plan, Service service) =>
         service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
         || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
-            && service.Spec.Template.AllMounts().Any(
-                mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)));
+            && (KeptVolumes.Of(plan.State, service.Spec).Any() || service.Spec.Template.AllMounts().Any(
+                mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount))));
 
     /// <summary>Removes slots one at a time, highest first. Slots that never started are removed at once.</summary>
     private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)

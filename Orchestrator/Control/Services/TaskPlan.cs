@@ -1,5 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Services;
@@ -219,7 +220,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>An at-most-once task or a volume's single writer may have to wait for a predecessor to stop.</summary>
     private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
-        && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.Exist(spec.Template));
+        && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.Exist(spec.Template)
+            || KeptVolumes.Of(State, spec).Any());
 
     private StopPermit? RequestStopPermit(ServiceTask[] tasks, StopCause cause, DisruptionCheck? budgets = null)
     {

@@ -12,6 +12,7 @@ public static class FeatureIndex
     private const string AllowList = Prefix + "allow-list/";
     private const string Autoscaling = Prefix + "autoscaling/";
     private const string Canary = Prefix + "canary/";
+    private const string ImageVolume = Prefix + "image-volume/";
     private const string OneOff = Prefix + "one-off/";
     private const string Pushed = Prefix + "pushed-image/";
     private const string SingleWriter = Prefix + "single-writer/";
@@ -41,6 +42,17 @@ public static class FeatureIndex
     public static IEnumerable<ServiceRevision> WithPushedImage(StateSnapshot state) =>
         Find(state, state.Revisions, Pushed);
 
+    /// <summary>The active copies whose owner is a replica of a service with the spec's name.</summary>
+    /// <param name="slot">null for all replicas</param>
+    public static IEnumerable<Volume> ImageVolumesOf(StateSnapshot state, ServiceSpec spec, int? slot = null) =>
+        state.Volumes.IsEmpty ? [] : Find(state, state.Volumes, PrefixOfReplica(spec.Namespace, spec.Name, slot));
+
+    public static IEnumerable<Volume> ImageVolumesIn(StateSnapshot state, string ns) =>
+        Find(state, state.Volumes, $"{ImageVolume}{ns}/");
+
+    public static string IndexKeyOf(Volume copy, ImageVolumeOwner owner) =>
+        PrefixOfReplica(copy.Namespace, owner.Service, owner.Slot) + copy.Key;
+
     public static IEnumerable<string> IndexKeysOf(Service service)
     {
         if (NetworkPolicyOptions.AllowFrom.IsSet(service.Spec))
@@ -61,6 +73,9 @@ public static class FeatureIndex
         revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image))
             ? Pushed + revision.Key
             : null;
+
+    private static string PrefixOfReplica(string ns, string service, int? slot) =>
+        slot is null ? $"{ImageVolume}{ns}/{service}/" : $"{ImageVolume}{ns}/{service}/{slot}/";
 
     /// <summary>The length delimits the name, because a label may contain any character.</summary>
     private static string PrefixOfStack(string stack) => $"{Stack}{stack.Length}/{stack}/";

@@ -84,6 +84,7 @@ public static class IndexKey
         AttachedContainer container => OfAddresses([container.Address]),
         ServiceNameRecord { Address: { } address } => OfAddresses([address]),
         ServiceNameRecord name => [OnNetwork(name.Spec.Network) + name.Id],
+        Volume { IsActive: true, Owner: { } owner } copy => [FeatureIndex.IndexKeyOf(copy, owner)],
         StandaloneContainer container => GatewayPorts.IndexKeysOf(container),
         _ => [],
     };

@@ -27,12 +27,12 @@ public static class LocalData
     internal static LocalDataKind KindOn(StateSnapshot state, ServiceTask task, NodeId? node)
     {
         var spec = state.SpecOf(task);
-        if (!spec.Template.HasMounts())
+        if (!state.HasMounts(spec))
             return LocalDataKind.None;
         if (node is { } id && (HostPathPins.Of(state, spec)?.NodeId == id
             || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(id)))))
             return LocalDataKind.Pinned;
-        return spec.Template.AllMounts().Max(KindOf);
+        return spec.Template.AllMounts().Select(KindOf).DefaultIfEmpty().Max();
     }
 
     private static LocalDataKind KindOf(Mount mount) => mount.Type switch

@@ -10,9 +10,11 @@ internal sealed class MountingServices(StateSnapshot state, (Service Service, Se
 
     private ILookup<string, Service> ByVolume => field ??= (
         from use in specs
-        where use.Spec.Template.HasMounts()
-        from slot in use.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot) ? SlotsOf(use.Service) : [1]
-        from mount in VolumeMounts.Of(use.Spec, use.Service.Id, slot)
+        where state.HasMounts(use.Spec)
+        let isPerSlot = use.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot)
+            || KeptVolumes.Of(state, use.Spec).Any()
+        from slot in isPerSlot ? SlotsOf(use.Service) : [1]
+        from mount in VolumeMounts.Of(state, use.Spec, use.Service.Id, slot)
         select (mount.Name, use.Service)).DistinctBy(use => (use.Name, use.Service.Id))
         .ToLookup(use => use.Name, use => use.Service);
 

@@ -38,6 +38,7 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
         EngineName = name,
         NodeId = node.Id,
         Hostname = node.Description.Hostname,
+        Owner = Load(name).Find(copy => copy.Owner is not null)?.Owner,
     };
 
     /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation (a

@@ -56,12 +56,24 @@ public sealed class VolumeController : IController
         }
         else if (WasDeletedThroughDocker(state, changeSet, volume))
             changeSet.Delete(volume);
+        else if (IsLostAndDispensable(state, volume))
+            changeSet.Put(volume.AsStale());
         else if (node is not null)
             ApplyReport(changeSet, volume, node);
         // The node was removed. A record that a task needs is kept, so that the task waits instead of starting empty.
         else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true }) // no replica (slot) uses it
             changeSet.Delete(volume);
     }
+
+    /// <summary>By default, only a database waits for a kept image volume that was deleted.</summary>
+    private static bool IsLostAndDispensable(StateSnapshot state, Volume volume) =>
+        volume is { IsActive: true, Lock: null, Owner: not null }
+        && state.Node(volume.NodeId) is { IsReady: true } node && !PendingReports.IsReportPending(node)
+        && new VolumeUsers(state).IsAbsent(volume)
+        && KeptVolumes.KeeperOf(state, volume) is { } service
+        && (ServiceOptions.VolumeFailover.IsSet(service.Spec)
+            ? ServiceOptions.VolumeFailover.Of(service.Spec)
+            : !volume.Owner.IsDatabase);
 
     /// <summary>Whether a stale copy was deleted through Docker, while an intact active copy exists. Otherwise
     /// the record is kept: it shows that the volume was replaced, and the disk might merely be unmounted.</summary>

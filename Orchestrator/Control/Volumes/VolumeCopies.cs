@@ -18,7 +18,7 @@ public static class VolumeCopies
     internal static Volume WithGeneration(this Volume copy, long value) => copy with { StoredGeneration = value };
 
     /// <summary>The command with which a user makes the tasks mount this copy.</summary>
-    internal static string ResetCommand(this Volume copy) =>
+    public static string ResetCommand(this Volume copy) =>
         $"swarmnet volume reset --node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}";
 
     /// <summary>For the volumes of one task, which are consistent only with each other.</summary>

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes.Moves;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which tasks may run on a drained or paused node because their volumes are there. Pure.</summary>
@@ -5,10 +7,24 @@ namespace Orchestrator.Control.Volumes;
 /// all tasks that mount the volume need that node. Otherwise only the replicas that use this copy do.</remarks>
 internal static class VolumeDrains
 {
-    /// <summary>Under <c>drain --move-volumes</c>, a task stays until its volumes have moved.</summary>
-    public static bool KeepsTask(StateSnapshot state, Node node, ServiceTask task) =>
-        Draining.MoveRequestOf(node) is not null && task.PinnedNode is null // only global tasks are pinned
-        && (HasDataOn(state, node, task) || SharesWithKeptTask(state, node, task));
+    /// <summary>A task stays until the volumes that a drain moves have left: all under <c>drain --move-volumes</c>, and
+    /// otherwise its kept image volumes.</summary>
+    public static bool KeepsTask(StateSnapshot state, Node node, ServiceTask task)
+    {
+        if (node.Spec.Availability != Availability.Drain || task.PinnedNode is not null) // only global tasks are pinned
+            return false;
+        var awaitsMove = Draining.MoveRequestOf(node) is not null
+            ? HasDataOn(state, node, task)
+            : Draining.ExplicitDeadlineOf(node) is null && HasMovingImageVolume(state, node, task);
+        return awaitsMove || SharesWithKeptTask(state, node, task);
+    }
+
+    /// <summary>After a failed move, the task stops and waits like one with a named volume, so that the drain ends.
+    /// </summary>
+    private static bool HasMovingImageVolume(StateSnapshot state, Node node, ServiceTask task) =>
+        KeptVolumes.Of(state, task).Any(copy => copy.NodeId == node.Id && KeptVolumes.MustMove(state, copy)
+            && !DrainMoves.FailuresOf(state, node)
+                .Any(move => !move.IsTargetFault && move.Volumes.Contains(copy.Name)));
 
     /// <summary>Whether a task may return to its data on a node that is paused, drained or out of disk space.</summary>
     /// <remarks>Without this, a task that was stopped for a backup or a failed move could not restart.</remarks>

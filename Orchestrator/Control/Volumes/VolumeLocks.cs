@@ -42,7 +42,7 @@ public static class VolumeLocks
         foreach (var dependent in state.DependentTasksOf(task.Id).Values)
             if (DumpTargetOf(state, dependent) is { } copy)
                 return copy;
-        if (task.Status.State != TaskState.Running || !state.SpecOf(task).Template.HasMounts()
+        if (task.Status.State != TaskState.Running || !state.HasMounts(state.SpecOf(task))
             || state.Node(node) is not { IsDown: false })
             return null;
         foreach (var copy in state.VolumesOn(node))

@@ -6,6 +6,9 @@ namespace Orchestrator.Control.Volumes;
 /// <param name="Name">in the form of <see cref="Volume.Name"/></param>
 public sealed record VolumeMount(string Name, Mount Mount)
 {
+    /// <summary>Null unless it is one of the <see cref="KeptVolumes"/>.</summary>
+    public ImageVolumeOwner? Owner { get; init; }
+
     /// <summary>Whether the volume is on the node's own disk. An existing volume decides this, because Docker ignores a
     /// mount's driver options for it.</summary>
     public bool IsLocalOn(Node? node) =>
@@ -18,9 +21,17 @@ public static class VolumeMounts
     public static ImmutableArray<VolumeMount> Of(StateSnapshot state, ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        return spec.Template.HasMounts() ? Of(spec, task.ServiceId, task.Slot) : [];
+        var stated = spec.Template.HasMounts() ? Of(spec, task.ServiceId, task.Slot) : [];
+        return state.Volumes.IsEmpty
+            ? stated
+            : stated.AddRange(KeptVolumes.Of(state, task).Select(KeptVolumes.MountOf));
     }
 
+    /// <summary>The volumes of a replica's next task, including the kept ones.</summary>
+    public static ImmutableArray<VolumeMount> Of(StateSnapshot state, ServiceSpec spec, ServiceId service, int slot) =>
+        Of(spec, service, slot).AddRange(KeptVolumes.Of(state, spec, slot).Select(KeptVolumes.MountOf));
+
+    /// <summary>Only the volumes that the spec states.</summary>
     public static ImmutableArray<VolumeMount> Of(ServiceSpec spec, ServiceId service, int slot)
     {
         var context = new TemplateContext

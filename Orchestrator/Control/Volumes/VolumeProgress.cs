@@ -7,9 +7,11 @@ namespace Orchestrator.Control.Volumes;
 /// transaction that stores the statuses, as an ended task may be deleted before a controller sees it. Pure.</summary>
 public static class VolumeProgress
 {
-    public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> reported, DateTimeOffset now)
+    /// <param name="tasks">the reported tasks with their new statuses, by ID; evicted tasks are added</param>
+    public static IEnumerable<Change> After(
+        StateSnapshot state, SortedDictionary<string, ServiceTask> tasks, DateTimeOffset now)
     {
-        var volumes = new VolumeChangeSet(state, now);
+        var (volumes, reported) = (new VolumeChangeSet(state, now), tasks.Values.ToList());
         var endedNow = new HashSet<TaskId>();
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
@@ -20,6 +22,7 @@ public static class VolumeProgress
         foreach (var copy in resumed.SelectMany(task => Suspensions.CopiesOf(state, task)))
             if (volumes.ActiveOn(copy.Name, copy.NodeId) is { Lock: { StopsTasks: true, IsBroken: false } held } locked)
                 volumes.Put(locked with { Lock = held with { IsBroken = true } });
+        new ImageVolumeReports(state, volumes, tasks, now).Apply();
         return volumes.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now)); // where each replica ran
     }
 

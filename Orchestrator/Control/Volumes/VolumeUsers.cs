@@ -5,7 +5,8 @@ public sealed class VolumeUsers(StateSnapshot state)
 {
     private ILookup<(string Name, NodeId? Node), ServiceTask> TasksByVolumeAndNode => field ??= (
         from service in state.Services.Values
-        where state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
+        where state.HasMounts(service.Spec)
+            || state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
         from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
         where VolumeMounts.NeedsVolumes(task)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
@@ -19,6 +20,7 @@ public sealed class VolumeUsers(StateSnapshot state)
 
     /// <summary>The Docker volume was created, but its node now reports it as absent or replaced.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
+        && (volume.IsLabelled || !VolumeInventory.IsAnonymous(volume.EngineName)) // listed once it has an identity
         && state.Node(volume.NodeId)?.Description is { } node && HasCompleteInventory(node)
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 

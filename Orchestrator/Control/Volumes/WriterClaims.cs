@@ -40,11 +40,11 @@ public static class WriterClaims
             : state.DefaultsOf(task);
 
     /// <summary>Whether the task may start only after its predecessor has stopped. An explicit start-first order lifts
-    /// this rule, unless the task has a claim.</summary>
+    /// this rule, unless the task has a claim or a kept volume.</summary>
     /// <param name="order">the update order that the service specifies, or null</param>
     public static bool MustWriteAlone(StateSnapshot state, ServiceTask task, UpdateOrder? order) =>
         (order != UpdateOrder.StartFirst && WritableMounts.Exist(state.SpecOf(task).Template))
-        || !Of(state, task).IsEmpty;
+        || !Of(state, task).IsEmpty || KeptVolumes.Of(state, task).Any();
 
     /// <summary>Namespaces share the hosts' paths, but must not learn each other's names.</summary>
     public static string NameOf(Service holder, string viewer) =>

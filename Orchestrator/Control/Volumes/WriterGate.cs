@@ -52,7 +52,7 @@ public sealed class WriterGate
     public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string ns, Mount mount)
     {
         var source = SourceOf(ns, mount);
-        return state.Tasks.Values.Where(task => MayRun(task) && state.SpecOf(task).Template.HasMounts()
+        return state.Tasks.Values.Where(task => MayRun(task) && state.HasMounts(state.SpecOf(task))
             && SourcesOf(state, task).Any(other => MountSources.Overlap(source, other)));
     }
 
@@ -129,7 +129,8 @@ public sealed class WriterGate
         MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
 
     private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task) =>
-        SourcesOf(state, task, WritableMounts.Of(state.SpecOf(task).Template));
+        SourcesOf(state, task, WritableMounts.Of(state.SpecOf(task).Template))
+            .Concat(KeptVolumes.Of(state, task).Select(copy => copy.Name));
 
     /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
     private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task, IEnumerable<Mount> mounts)

@@ -26,6 +26,7 @@ internal enum ProblemKind
     Ca,
     Credential,
     Backup,
+    Volume,
     Webhook,
 }
 

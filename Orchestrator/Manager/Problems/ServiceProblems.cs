@@ -132,7 +132,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         var isRunning = task is { Desired: TaskState.Running, Status.State: TaskState.Running };
         if (!isRunning || state.SpecOf(task).Template is not { Placement.Constraints.IsEmpty: false } template)
             return null;
-        var unmet = template.HasMounts() ? TasksToEvict.UnmetConstraint(state, task) : null;
+        var unmet = state.HasMounts(state.SpecOf(task)) ? TasksToEvict.UnmetConstraint(state, task) : null;
         return unmet is not null && TasksToEvict.IsKept(state, task) ? unmet : null;
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -10,7 +11,7 @@ internal static class AffectedNodes
     /// <returns>null if every node is affected</returns>
     public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
-        if (change.Keys is not { } keys)
+        if (change.Keys is not { } keys || before.AllowsNewFields() != change.Snapshot.AllowsNewFields())
             return null;
         var nodes = new HashSet<NodeId>();
         foreach (var key in keys)

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Secrets;
@@ -22,6 +23,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private SessionFiles _secretsAndConfigs = new([]);
     private AssignmentView _view = AssignmentView.Empty;
     private ulong _lastSequenceNumber;
+    private bool _allowedNewFields;
 
     /// <summary>The inputs with which <see cref="WriteNodeAsync"/> last ran, to skip a repeat.</summary>
     private (Node? Stored, NodeDescription? Description) _lastWrite;
@@ -91,11 +93,12 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
                 await SendAsync(set, ct);
         if (_tokens.Next(state, context.Dispatch.Now) is { } tokens)
             await SendAsync(tokens, ct);
+        // Before the assignments, because a container's removal spares only the anonymous volumes that are listed here.
+        if (_volumes.Next(state, Description) is { } volumes)
+            await SendAsync(volumes, ct);
         await SendAssignmentsAsync(state, ct);
         foreach (var provided in driverSecrets.Next(state))
             await SendAsync(provided, ct);
-        if (_volumes.Next(state, Description) is { } volumes)
-            await SendAsync(volumes, ct);
         if (_plugins.Next(state) is { } plugins)
             await SendAsync(plugins, ct);
     }
@@ -172,6 +175,9 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
+        // After a complete set, the agent reports the details of statuses that could not be stored before.
+        if (_allowedNewFields != state.AllowsNewFields())
+            (_view, _lastSequenceNumber, _allowedNewFields) = (AssignmentView.Empty, 0, state.AllowsNewFields());
         var delta = AssignmentDiff.Between(_view, state, session.Node, context.DelayedStops.IsDelayed);
         _view = delta.Next;
         if (delta.ToSet(_lastSequenceNumber) is not { } message)

@@ -21,9 +21,7 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = StatusToStore(task, report.Update.Status);
-            if (status is { Claim: not null } or { WasSignaled: true } && !state.AllowsNewFields())
-                status = status with { Claim = null, WasSignaled = false };
+            var status = StatusToStore(state, task, report.Update.Status);
             if (!Supersedes(task.Status, status))
                 continue;
             changed[task.Key] = task with
@@ -34,13 +32,16 @@ internal static class StatusDecision
                 RunningSince = task.RunningSince ?? (status.State == TaskState.Running ? now : null),
             };
         }
+        var volumeChanges = VolumeProgress.After(state, changed, now);
         // Volume changes first: if the transaction is split, no status is stored before the changes that it causes.
-        return [.. VolumeProgress.After(state, changed.Values, now), .. changed.Values.Select(Change.Update)];
+        return [.. volumeChanges, .. changed.Values.Select(Change.Update)];
     }
 
-    private static TaskStatus StatusToStore(ServiceTask task, TaskStatus reported)
+    private static TaskStatus StatusToStore(StateSnapshot state, ServiceTask task, TaskStatus reported)
     {
         var status = StatusSanitizer.Sanitize(reported);
+        if (!state.AllowsNewFields())
+            status = status with { Claim = null, WasSignaled = false, Volumes = [] };
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.
         return task.Status.StoredMinReady == MinReadyKind.WithFallback && status.State.IsTerminal()

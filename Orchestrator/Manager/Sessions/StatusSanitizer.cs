@@ -18,8 +18,9 @@ internal static class StatusSanitizer
             HostPath = Truncate(details.HostPath),
         },
         StoredMinReady = Enum.IsDefined(status.StoredMinReady) ? status.StoredMinReady : MinReadyKind.None,
-        ImageVolumes =
-            status.ImageVolumes.IsEmpty ? [] : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Truncate)],
+        Volumes = status.Volumes.IsEmpty
+            ? []
+            : [.. status.Volumes.Where(ImageVolumes.IsValid).Take(ImageVolumes.MaxCount)],
         Claim = status.Claim is { } claim && Enum.IsDefined(claim.Scope) && Enum.IsDefined(claim.Server)
             ? new()
             {

@@ -30,7 +30,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary>Sends the stop signal, kills after the grace period, and awaits the exit. No-op if exited.</summary>
     Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct);
 
-    /// <summary>Kills the container and removes everything except named volumes. No-op if already removed.</summary>
+    /// <summary>Kills the container and removes all but its named and retained volumes. No-op if it is gone.</summary>
     Task RemoveAsync(string containerId, CancellationToken ct);
 
     /// <summary>Runs a command as the container's user, in its environment. Kills it on timeout, if possible.</summary>
@@ -243,8 +243,8 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>After a start: a volume keeps the files of another upload. <see cref="Notice"/> names it.</summary>
     public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>The targets of its anonymous volumes.</summary>
-    public ImmutableArray<string> AnonymousVolumes { get; init; } = [];
+    /// <summary>Empty until the container has started.</summary>
+    public ImmutableArray<ImageVolume> Volumes { get; init; } = [];
 
     /// <summary>The claim of the database that the container is configured to run; null in a listing.</summary>
     public WriterClaim? Claim { get; init; }

@@ -18,6 +18,12 @@ public interface IVolumeRuntime
     /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>
     Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct);
 
+    /// <summary>Replaces the set of anonymous volumes that outlive their containers although they have no identity
+    /// file yet.</summary>
+    void RetainVolumes(IEnumerable<string> engineNames)
+    {
+    }
+
     /// <summary>Calls back whenever a named volume is created or removed. Ends when the connection is lost.</summary>
     /// <exception cref="RuntimeException">the engine is unreachable</exception>
     Task WatchVolumesAsync(Action changed, CancellationToken ct);

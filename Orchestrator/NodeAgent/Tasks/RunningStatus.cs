@@ -57,7 +57,7 @@ internal readonly struct RunningStatus(
             IsPrimary = task.IsPrimary,
             Claim = previous.Claim ?? running.Claim,
             OutOfMemoryAt = previous.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
-            ImageVolumes = UnmountedVolumes.Of(task, observed), // the image's VOLUME paths that have no mount
+            Volumes = ReportedImageVolumes.Of(task, observed),
             Ports = running.Ports.IsEmpty ? previous.Ports : running.Ports,
         };
     }

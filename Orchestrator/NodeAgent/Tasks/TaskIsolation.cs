@@ -16,13 +16,17 @@ internal static class TaskIsolation
                 "the task has no network, and the cluster has no ingress network: attach the service to a network");
         return container.Mounts.IsEmpty
             ? container
-            : container with { Mounts = [.. container.Mounts.Select(mount => InNamespace(task.Namespace, mount))] };
+            : container with { Mounts = [.. container.Mounts.Select(mount => InNamespace(task, mount))] };
     }
 
-    private static Mount InNamespace(string ns, Mount mount)
+    private static Mount InNamespace(Assignment task, Mount mount)
     {
-        if (mount is not { Type: MountType.Volume, Source.Length: > 0 })
+        // The managers have recorded such an anonymous volume for this namespace.
+        var isKept = VolumeInventory.IsAnonymous(mount.Source)
+            && task.RequiredVolumes.Any(volume => volume.EngineName == mount.Source);
+        if (isKept || mount is not { Type: MountType.Volume, Source.Length: > 0 })
             return mount;
+        var ns = task.Namespace;
         if (EngineNames.ProblemOf(ns, mount.Source) is { } problem)
             throw RuntimeException.Rejected($"volume at {mount.Target}: {problem}");
         return mount with { Source = EngineNames.Of(ns, mount.Source) };

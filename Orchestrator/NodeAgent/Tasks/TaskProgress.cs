@@ -4,6 +4,7 @@ using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Probes;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
@@ -34,7 +35,8 @@ public static class TaskProgress
     public static TaskAndContainer ApplyReport(TaskAndContainer prior, Step.Report report)
     {
         Invariant.Require(report.Status.State >= prior.Task.Status.State, "an observed state never goes back");
-        var task = prior.Task.WithStatus(report.Status);
+        var volumes = ReportedImageVolumes.Of(prior.Task, prior.Observed);
+        var task = prior.Task.WithStatus(volumes.IsEmpty ? report.Status : report.Status with { Volumes = volumes });
         if (report.RestartAt is not null) // ShortRuns counts the quick exits that lengthen the restart backoff
             task = task with { RestartAt = report.RestartAt, ShortRuns = report.ShortRuns ?? task.ShortRuns };
         if (report.LongRequests is not null) // the task's stop waits for long-running requests

@@ -149,6 +149,7 @@ public sealed record TaskRecord
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Claim = next.Claim ?? Status.Claim,
+            Volumes = next.Volumes.IsEmpty ? Status.Volumes : next.Volumes,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
             IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.IsServing, // until it serves again
         };
@@ -233,7 +234,7 @@ public sealed record TaskRecord
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary
             && Status.Claim == known.Claim
-            && Status.ImageVolumes.SequenceEqual(known.ImageVolumes)
+            && Status.Volumes.SequenceEqual(known.Volumes)
             && Status.Detected == known.Detected // the automatically detected ports
             && Status.Container == known.Container
             && Status.Containers.SequenceEqual(known.Containers));

@@ -20,6 +20,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
     public void Apply(VolumeRemovalSet requests)
     {
         _requests = requests;
+        (agent.Runtime as IVolumeRuntime)?.RetainVolumes(requests.Identities.Select(item => item.Volume.EngineName));
         _removalsDue.Set();
         _identitiesDue.Set();
     }

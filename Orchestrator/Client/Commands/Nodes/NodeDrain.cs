@@ -59,10 +59,13 @@ internal static class NodeDrain
         cli.Out.WriteLine(cli.Arguments[0]);
         if (!waits)
             return;
-        if (movesVolumes && !await new MoveWatcher(cli).FollowDrainAsync(node.Id, ct))
+        var moves = new MoveWatcher(cli);
+        if (movesVolumes && !await moves.FollowDrainAsync(node.Id, ct))
             throw new CliException(
                 ExitCode.Failed, "some volumes have not moved, and their tasks stay on the node", null,
                 $"Run the command again to retry, or without {MoveVolumes} to stop those tasks.");
         await DrainWatcher.WaitAsync(cli, node.Id, ct);
+        // A task may write to its image's volume only when it stops, and that volume then moves too.
+        await moves.FollowDrainAsync(node.Id, ct);
     }
 }

@@ -8,7 +8,10 @@ internal static class NodeVolumes
 {
     public static Task<string> DrainWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
         CollectWarningsAsync(
-            cli, node, (view, name, copy) => copy.Slots.Count > 0 ? DrainWarning(view, name, copy) : "", ct);
+            cli, node,
+            (view, name, copy) =>
+                copy is { Slots.Count: > 0, MovesInDrain: not true } ? DrainWarning(view, name, copy) : "",
+            ct);
 
     /// <summary>The warnings for a drain that also moves the volumes.</summary>
     public static Task<string> MoveWarningsAsync(Invocation cli, string node, CancellationToken ct) =>

@@ -47,8 +47,11 @@ internal sealed class AbandonedData(Invocation cli, StackPlan plan, StackChanges
         var added = NewVolumes(change).Select(ReplicaVolumes.TargetOf).ToList();
         if (added.Count == 0)
             return [];
-        // If the running image cannot be read, it may have any of the new image's paths.
-        var declared = (await translation.LookUpAsync(old.Image!, change.RegistryAuth, ct)).Paths ?? added;
+        // By default, the managers already keep an image's volume under the same name. If the running image cannot
+        // be read, it may have any of the new image's paths.
+        var declared = change.Current.Spec.Labels?.ContainsKey(LabelNames.Semantics) == true
+            ? await translation.LookUpAsync(old.Image!, change.RegistryAuth, ct) ?? added
+            : [];
         var anonymous = declared.Select(MountSources.Normalize).Except(ReplicaVolumes.CoveredTargets(old))
             .Concat((old.Mounts ?? []).Where(ReplicaVolumes.IsAnonymous).Select(ReplicaVolumes.TargetOf));
         return [.. added.Intersect(anonymous).Select(path => $"{change.Name} has an anonymous volume at {path}")];

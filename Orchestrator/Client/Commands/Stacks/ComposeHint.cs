@@ -27,14 +27,12 @@ internal sealed class ComposeHint
         return [.. (result.Warnings ?? []).Except([.. taken.Select(difference => difference.Warning)])];
     }
 
-    /// <returns>false if the task's warnings must be printed</returns>
-    public bool Take(ServiceDto service, TaskDto task)
+    public void Observe(ServiceDto service, TaskDto task)
     {
         var name = service.Spec.Name!;
         var restartsByDefault = !service.Spec.IsJob() && service.Spec.TaskTemplate?.RestartPolicy?.Condition is null;
         if (restartsByDefault && task.Status.State == "complete") // the last poll knows whether it is restarted
             _isFinishedByName[name] = service.OneShot is not null;
-        return task.Status.ImageVolumes?.All(path => Add($"{name} loses its VOLUME {path} with each task")) == true;
     }
 
     /// <summary>Names the new services that have turned out to be setup steps.</summary>

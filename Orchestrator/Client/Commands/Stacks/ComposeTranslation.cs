@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Orchestrator.Client.Commands.Images;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
@@ -15,61 +14,54 @@ internal sealed class ComposeTranslation(
 {
     private const int DigestLength = 16;
 
-    private readonly Dictionary<string, Task<ImageLookup>> _lookups = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task<IReadOnlyList<string>?>> _lookups = new(StringComparer.Ordinal);
 
     /// <summary>Changes the containers of the desired specs.</summary>
     public async Task ApplyAsync(CancellationToken ct)
     {
         var services = changes.Services.Where(change => !change.Desired.IsJob()).ToList();
         var found = await Task.WhenAll(services.Select(change => VolumesOfAsync(change, ct)));
-        var paths = services.Zip(found).ToDictionary(pair => pair.First.Name, pair => pair.Second.Paths ?? []);
+        var paths = services.Zip(found).ToDictionary(pair => pair.First.Name, pair => pair.Second);
         var desired = plan.Services.Zip(changes.Services, (service, change) => service with { Spec = change.Desired })
             .ToList();
         new ReplicaVolumes(plan.Name, desired, spec => paths[spec.Name!]).Apply();
         AddRestartLabels(desired);
-        var unknown = found.Where(lookup => lookup.Paths is null).Distinct().ToList();
-        if (unknown is [var first, ..])
-            cli.Warn([$"data in a VOLUME of {string.Join(", ", unknown.Select(lookup => lookup.Name))} is not kept, "
-                + $"because the image cannot be read: {first.Error.TrimEnd('.')}. Pull the image on a node, and deploy "
-                + "again before you store data"]);
     }
 
-    public Task<ImageLookup> LookUpAsync(string image, string? registryAuth, CancellationToken ct)
+    /// <returns>the image's <c>VOLUME</c> paths; null if it cannot be read</returns>
+    public Task<IReadOnlyList<string>?> LookUpAsync(string image, string? registryAuth, CancellationToken ct)
     {
         if (!_lookups.TryGetValue(image, out var lookup))
             _lookups[image] = lookup = RequestAsync(image, registryAuth, ct);
         return lookup;
     }
 
-    /// <summary>An image that cannot be read keeps the volumes that its service has.</summary>
-    private async Task<ImageLookup> VolumesOfAsync(ServiceChange change, CancellationToken ct)
+    /// <summary>An image that cannot be read keeps the volumes that its service has. The managers keep its other
+    /// volumes under the same names.</summary>
+    private async Task<IReadOnlyList<string>> VolumesOfAsync(ServiceChange change, CancellationToken ct)
     {
         var image = change.Desired.TaskTemplate!.ContainerSpec!.Image!;
-        var lookup = await LookUpAsync(image, change.RegistryAuth, ct);
-        var earlier = (change.Current?.Spec.Mounts() ?? []).Where(ReplicaVolumes.IsGenerated).ToList();
-        return lookup.Paths is null && earlier.Count > 0
-            ? lookup with { Paths = earlier.ConvertAll(ReplicaVolumes.TargetOf) }
-            : lookup;
+        var earlier = (change.Current?.Spec.Mounts() ?? []).Where(ReplicaVolumes.IsGenerated);
+        return await LookUpAsync(image, change.RegistryAuth, ct) ?? [.. earlier.Select(ReplicaVolumes.TargetOf)];
     }
 
-    private async Task<ImageLookup> RequestAsync(string image, string? registryAuth, CancellationToken ct)
+    private async Task<IReadOnlyList<string>?> RequestAsync(string image, string? registryAuth, CancellationToken ct)
     {
-        var lookup = new ImageLookup(ImagePinning.StripDigest(image));
         if (builtVolumes(image) is { } built)
-            return lookup with { Paths = built };
+            return built;
         if (!ImageName.TryParse(image, out _)) // a program that runs without a container
-            return lookup with { Paths = [] };
+            return [];
         try
         {
-            return lookup with { Paths = (await cli.Api.GetImageVolumesAsync(image, registryAuth, ct)).Paths };
+            return (await cli.Api.GetImageVolumesAsync(image, registryAuth, ct)).Paths;
         }
         catch (CliException e) when (e.Status == 501) // no node runs containers
         {
-            return lookup with { Paths = [] };
+            return [];
         }
         catch (CliException e) when (e.Status is not (null or 503))
         {
-            return lookup with { Error = e.Message };
+            return null;
         }
     }
 
@@ -85,13 +77,4 @@ internal sealed class ComposeTranslation(
         string DigestOf(ImmutableArray<string> names) => Convert.ToHexStringLower(
             SHA256.HashData([.. names.SelectMany(name => DeploymentClient.ToJson(containers[name]))]))[..DigestLength];
     }
-}
-
-/// <param name="Name">without a digest</param>
-internal sealed record ImageLookup(string Name)
-{
-    /// <summary>Those of its <c>VOLUME</c> instructions; null if the image cannot be read.</summary>
-    public IReadOnlyList<string>? Paths { get; init; }
-
-    public string Error { get; init; } = "";
 }

@@ -10,6 +10,7 @@ internal sealed class MoveWatcher(Invocation cli)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly ProgressPrinter _printer = ProgressPrinter.For(cli.Context);
+    private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
     private IReadOnlyList<VolumeMoveDto> _shown = [];
 
     public static string Describe(VolumeMoveDto move) => $"{string.Join(", ", move.Volumes)}: {StateOf(move)}";
@@ -34,12 +35,11 @@ internal sealed class MoveWatcher(Invocation cli)
     /// <returns>whether all volumes have moved</returns>
     public async Task<bool> FollowDrainAsync(string node, CancellationToken ct)
     {
-        var reported = new HashSet<string>(StringComparer.Ordinal);
         var haveMoved = false;
         await NewPoller().UntilAsync(async () =>
         {
             var drain = await cli.Api.GetNodeVolumeMovesAsync(node, ct);
-            foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && reported.Add(move.Id)))
+            foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && _reported.Add(move.Id)))
                 _printer.Note(Describe(move));
             var active = drain.Moves.Where(move => move.EndedAt is null).ToList();
             Show(active, drain.Remaining.Except(active.SelectMany(move => move.Volumes)).Count());

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Usage;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
@@ -78,7 +79,7 @@ public sealed class Explainer
         _cycle.Retained.RestoreUnused();
         _cycle.Retained.Release(revision.ServiceId, static _ => true);
         var group = _cycle.ContextFor(new(revision.ServiceId, revision.Number, revision.Spec, _state));
-        if (!revision.Spec.Template.HasMounts())
+        if (!_state.HasMounts(revision.Spec))
             return group;
         task ??= _state.TasksOf(revision.ServiceId).Values
             .Where(t => t.Revision == revision.Number && _state.IsUnscheduled(t)).MinBy(t => t.Slot)

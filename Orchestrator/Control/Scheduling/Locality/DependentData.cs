@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Scheduling.Locality;
 internal sealed class DependentData(StateSnapshot state)
 {
     private HashSet<ServiceId> SourcesWithVolumes => field ??= state.Services.Values
-        .Where(dependent => dependent.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal))
+        .Where(dependent => dependent.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
+            || KeptVolumes.Of(state, dependent.Spec).Any())
         .SelectMany(dependent => SharedTasks.SourcesOf(dependent, state)).ToHashSet();
 
     private ILookup<ServiceId, NodeId> PinnedNodesBySource => field ??= (

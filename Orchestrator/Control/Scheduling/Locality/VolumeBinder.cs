@@ -12,7 +12,8 @@ internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSe
     public Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
     {
         var active = changeSet.ActiveOn(mount.Name, node.Id);
-        if (active is null && !mount.IsLocalOn(node))
+        // Away from its kept volume, a task starts like the replica's first one, on a new volume of its image.
+        if (active is null && (mount.Owner is not null || !mount.IsLocalOn(node)))
             return null;
         if (VolumeMounts.SlotOf(state, task) is not { } slot) // a global task has no slot to record
             return changeSet.Put(active ?? NewCopy(task, mount.Name, node));

@@ -28,7 +28,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>Whether local data may affect the placement: the service's own, or that of another service with which
     /// it must share a node, because one uses the other's network or volumes.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        spec.Template.HasMounts() || HostPathPins.StoredFor(state, spec) is not null
+        state.HasMounts(spec) || HostPathPins.StoredFor(state, spec) is not null
         || _dependents.HasVolume(service) || _dependents.PinnedNodes(service).Any() || MayAwaitDumpRestore(spec);
 
     public DataLocation Locate(ServiceTask task)
@@ -45,6 +45,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var volume = Finder.Locate(task, mount, policy);
+            if (policy == FailoverPolicy.Never && MayLeaveBehind(task, mount))
+                continue;
             if (volume.Nodes.Any(node => !FailsOverFrom(node.Id, task, policy)))
                 withData.Add(volume);
             else // the task has no data in this volume yet, or leaves it behind
@@ -83,6 +85,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// wrong if the node fails the placement constraints.</summary>
     private bool IsWrongGuess(HostPathPin pin, ServiceSpec spec) =>
         !pin.IsConfirmed && state.Node(pin.NodeId) is { } node && !NodeEligibility.Allows(node, spec);
+
+    private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) => mount.Owner is not null
+        && state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>
+            copy is { IsActive: true, Owner: not null } && KeptVolumes.MayLeaveBehind(state, service, copy));
 
     /// <summary>Whether the task leaves its data on the node behind.</summary>
     private bool FailsOverFrom(NodeId node, ServiceTask task, FailoverPolicy policy) =>

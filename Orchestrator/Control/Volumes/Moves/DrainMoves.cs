@@ -12,15 +12,30 @@ public static class DrainMoves
     private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TargetWaitLimit = TimeSpan.FromMinutes(2);
 
+    /// <summary>Identifies the reason to move volumes off the node; null if there is none. Kept image volumes move
+    /// without a user's request. A failed move is retried when the value changes, here with the services and with the
+    /// set of available nodes.</summary>
+    public static string? RequestOf(StateSnapshot state, Node node)
+    {
+        if (Draining.MoveRequestOf(node) is { } requested)
+            return requested;
+        var revisions = state.VolumesOn(node.Id).Where(copy => KeptVolumes.MustMove(state, copy))
+            .Select(copy => KeptVolumes.ServiceOf(state, copy)!).Select(service => $"{service.Id}/{service.Revision}");
+        var targets = state.Nodes.Values.Where(other => other.IsSchedulable).Select(other => other.Key);
+        return revisions.Any() ? $"kept-{StableHash.Of(string.Join(' ', revisions.Concat(targets))):x16}" : null;
+    }
+
     /// <summary>The volumes left to move. A failed move is retried only if its target node was at fault.</summary>
     public static IEnumerable<Volume> Remaining(StateSnapshot state, Node node)
     {
-        if (Draining.MoveRequestOf(node) is null)
+        if (RequestOf(state, node) is null)
             return [];
+        var movesAll = Draining.MoveRequestOf(node) is not null;
         var failed = FailuresOf(state, node).Where(move => !move.IsTargetFault).SelectMany(move => move.Volumes)
             .ToHashSet();
         return state.VolumesOn(node.Id).Where(copy => copy.IsActive && (copy.IsBound || !copy.Slots.IsEmpty)
-            && !failed.Contains(copy.Name) && !IsDisposable(state, copy) && !IsMissingAndUnused(state, copy));
+            && !failed.Contains(copy.Name) && (movesAll || KeptVolumes.MustMove(state, copy))
+            && !IsDisposable(state, copy) && !IsMissingAndUnused(state, copy));
     }
 
     /// <summary>For example, the volume of a removed service after <c>docker volume prune</c> on its host.</summary>
@@ -32,7 +47,7 @@ public static class DrainMoves
         move.Phase is VolumeMovePhase.Failed or VolumeMovePhase.Cancelled && IsOfCurrentDrain(state, move);
 
     public static bool IsOfCurrentDrain(StateSnapshot state, VolumeMove move) =>
-        state.Node(move.Source) is { } node && Draining.MoveRequestOf(node) == move.Drain;
+        state.Node(move.Source) is { } node && RequestOf(state, node) == move.Drain;
 
     /// <returns>the changes that start the next move or record it as failed; empty if there is nothing to do</returns>
     public static ImmutableArray<Change> Next(StateSnapshot state, Node node, string id, DateTimeOffset now)
@@ -50,7 +65,7 @@ public static class DrainMoves
     private static ImmutableArray<Change> Start(
         StateSnapshot state, Node node, MoveGroup group, string id, DateTimeOffset now)
     {
-        var move = MoveRecords.NewMove(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
+        var move = MoveRecords.NewMove(group, id, now) with { Drain = RequestOf(state, node)! };
         var tried = FailuresOf(state, node).Where(failure => failure.Volumes.Intersect(move.Volumes).Any())
             .Select(failure => failure.Target).ToHashSet();
         if (group.SourceProblem() is { } problem)
@@ -84,7 +99,7 @@ public static class DrainMoves
             copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy));
     }
 
-    private static IEnumerable<VolumeMove> FailuresOf(StateSnapshot state, Node node) =>
+    internal static IEnumerable<VolumeMove> FailuresOf(StateSnapshot state, Node node) =>
         MoveRecords.AllIn(state).Where(move => move.Source == node.Id && IsFailureOfDrain(state, move));
 
     private static ImmutableArray<Change> Failure(VolumeMove move, string reason) =>

@@ -67,7 +67,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     /// <summary>A node drain started this move, and the node's volumes are no longer being drained.</summary>
     private bool IsDrainCancelled() =>
-        move.Drain.Length > 0 && state.Node(move.Source) is { } source && Draining.MoveRequestOf(source) is null;
+        move.Drain.Length > 0 && state.Node(move.Source) is { } source && DrainMoves.RequestOf(state, source) is null;
 
     private MoveDecision AfterCutover()
     {

@@ -68,12 +68,7 @@ public sealed record TaskStatus
         init => _rare = value == Restarts ? _rare : _rare with { Restarts = value };
     }
 
-    /// <summary>The paths of <c>VOLUME</c> instructions that no mount covers, while the task runs.</summary>
-    [Key(11)] public ImmutableArray<string> ImageVolumes
-    {
-        get => _rare.ImageVolumes;
-        init => _rare = IsSame(value, ImageVolumes) ? _rare : _rare with { ImageVolumes = value };
-    }
+    // Key 11 is in stored records, and must not be used again.
 
     /// <summary>True after a suspension or an exit that is restarted in place, until the task is ready again.</summary>
     [Key(12)] public bool IsRestarting { get; init; }
@@ -120,6 +115,13 @@ public sealed record TaskStatus
     /// <summary>The program has exited with 0 after a signal through its engine, as from <c>docker stop</c>.</summary>
     [Key(20)] public bool WasSignaled { get; init; }
 
+    /// <summary>The volumes that Docker has created for the task's images, unless they are disposable.</summary>
+    [Key(22)] public ImmutableArray<ImageVolume> Volumes
+    {
+        get => _rare.Volumes;
+        init => _rare = IsSame(value, Volumes) ? _rare : _rare with { Volumes = value };
+    }
+
     /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? StoredMessages.DetailsOf(this);
 
@@ -151,7 +153,7 @@ public sealed record TaskStatus
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
-        ImmutableArray<string> ImageVolumes, TaskError? Details = null, MinReadyKind MinReady = MinReadyKind.None,
+        ImmutableArray<ImageVolume> Volumes, TaskError? Details = null, MinReadyKind MinReady = MinReadyKind.None,
         DateTimeOffset? OutOfMemoryAt = null, WriterClaim? Claim = null)
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);

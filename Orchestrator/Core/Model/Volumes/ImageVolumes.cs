@@ -1,36 +1,68 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Core.Model;
 
-/// <summary>Warns about the <c>VOLUME</c> paths of an image that no mount targets exactly. Docker creates an anonymous
-/// volume there, even if a parent directory is mounted, so the next task starts without the data.</summary>
+/// <summary>The rules for a <c>VOLUME</c> path of an image that no mount targets exactly. Docker creates an anonymous
+/// volume there, even if a parent directory is mounted. Pure.</summary>
 public static class ImageVolumes
 {
-    public const int MaxPaths = 8;
+    /// <summary>For one task.</summary>
+    public const int MaxCount = 64;
 
-    public const string Risk = "its data is lost whenever a task is replaced, and is in no backup";
+    private const int MaxPathLength = 1024;
 
-    /// <param name="declared">the <c>VOLUME</c> paths of the container's image</param>
-    /// <returns>the paths without a mount, sorted and safe to print</returns>
-    public static IEnumerable<string> Unmounted(ContainerSpec container, IEnumerable<string> declared) => declared
-        .Select(Normalize).Except(container.Mounts.Select(mount => Normalize(mount.Target)))
-        .Where(path => !path.Any(char.IsControl)).Order(StringComparer.Ordinal).Take(MaxPaths);
+    private static readonly string[] TemporaryPaths =
+        ["/tmp", "/run", "/var/cache", "/var/log", "/var/lock", "/var/run", "/var/tmp"];
 
-    public static string Warning(ServiceSpec spec, string path) =>
-        $"{Problem(spec, path)}: {Risk}. To keep it, {Remedy(spec, path)}";
+    /// <summary>Whether the Filesystem Hierarchy Standard reserves the path for data that may be lost.</summary>
+    public static bool IsTemporary(string path) =>
+        TemporaryPaths.Any(parent => MountSources.IsWithin(MountSources.Normalize(path), parent));
 
-    public static string Problem(ServiceSpec spec, string path) =>
-        $"an image of service {Namespaces.Qualify(spec.Namespace, spec.Name)} declares VOLUME {path}, which no mount "
-        + "covers";
+    /// <summary>A mount's target may contain templates, so such a path could not be mounted again.</summary>
+    public static bool IsValid(ImageVolume volume) => VolumeInventory.IsAnonymous(volume.EngineName)
+        && volume.Path is ['/', _, ..] and { Length: <= MaxPathLength } && volume.Container.Length <= MaxPathLength
+        && !volume.Path.Any(char.IsControl) && !volume.Path.Contains("{{", StringComparison.Ordinal);
+}
 
-    public static string Remedy(ServiceSpec spec, string path)
-    {
-        var parent = WritableMounts.Of(spec.Template).Select(mount => Normalize(mount.Target))
-            .Where(target => path.StartsWith($"{target}/", StringComparison.Ordinal)).MaxBy(target => target.Length);
-        var remedy = parent is null
-            ? $"mount a named volume at {path}"
-            : $"mount a named volume at {path} itself (the mount at {parent} does not include it)";
-        return $"{remedy}. That replaces the tasks, so copy any existing data out first";
-    }
+/// <summary>The anonymous volume that Docker has created for a task at a <c>VOLUME</c> path of its image.</summary>
+[MessagePackObject]
+public sealed record ImageVolume
+{
+    /// <summary>Normalized.</summary>
+    [Key(0)] public required string Path { get; init; }
 
-    private static string Normalize(string path) =>
-        "/" + string.Join('/', path.Split('/').Where(name => name is not ("" or ".")));
+    [Key(1)] public required string EngineName { get; init; }
+
+    /// <summary>The name of the sidecar that has the volume; empty for the main container.</summary>
+    [Key(2)] public string Container { get; init; } = "";
+
+    /// <summary>The task has changed the files that Docker copied from the image.</summary>
+    [Key(3)] public bool IsWritten { get; init; }
+
+    /// <summary>The container runs PostgreSQL, MySQL or MongoDB.</summary>
+    [Key(4)] public bool IsOfDatabase { get; init; }
+}
+
+/// <summary>The replica for which the managers keep an image's volume.</summary>
+[MessagePackObject]
+public sealed record ImageVolumeOwner
+{
+    /// <summary>Names, unlike IDs, outlive the service.</summary>
+    [Key(0)] public required string Service { get; init; }
+
+    /// <summary>0 for a global service, which has a copy on each node.</summary>
+    [Key(1)] public int Slot { get; init; }
+
+    /// <inheritdoc cref="ImageVolume.Container"/>
+    [Key(2)] public string Container { get; init; } = "";
+
+    [Key(3)] public required string Path { get; init; }
+
+    /// <inheritdoc cref="ImageVolume.IsOfDatabase"/>
+    [Key(4)] public bool IsDatabase { get; init; }
+
+    /// <summary>Without a namespace prefix. Compose's semantics give such a volume the same name.</summary>
+    public string VolumeName() =>
+        PathNames.AnonymousVolumeOf(Container.Length > 0 ? $"{Service}.{Container}" : Service, Path)
+        + (Slot > 0 ? $"-{Slot}" : "");
 }

@@ -19,7 +19,8 @@ public sealed record Volume : StoreObject, INamespaced
     /// <summary>Identifies the node in messages after the node was removed.</summary>
     [Key(4)] public string Hostname { get; init; } = "";
 
-    /// <summary>The Docker volume's name: <see cref="Name"/>, with a suffix if a stale copy has that name.</summary>
+    /// <summary>The Docker volume's name: <see cref="Name"/>, with a suffix if a stale copy has that name. An
+    /// image's volume keeps the random name that Docker gave it, until it is moved or restored.</summary>
     [Key(5)] public required string EngineName { get; init; }
 
     /// <summary>The replicas whose data is here, such as <c>db.1</c>. Names, unlike IDs, outlive the service.</summary>
@@ -62,6 +63,9 @@ public sealed record Volume : StoreObject, INamespaced
 
     /// <summary>The recent returns of this data to an earlier state, oldest first. A move keeps them.</summary>
     [Key(18)] public ImmutableArray<VolumeRewind> Rewinds { get; init; } = [];
+
+    /// <summary>Null unless the managers keep the volume for a <c>VOLUME</c> path of a replica's image.</summary>
+    [Key(19)] public ImageVolumeOwner? Owner { get; init; }
 
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a

@@ -20,7 +20,10 @@ internal static class BackupCoverage
             var last = catalog.BackupsOf(volume.Namespace, catalog.BackupNameOf(volume.Namespace, volume.DisplayName))
                 .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
             if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is null)
-                withoutPolicy.Add(volume);
+            {
+                if (volume.Owner is not { IsDatabase: false }) // other image volumes often hold caches
+                    withoutPolicy.Add(volume);
+            }
             else if (last is null)
                 neverBackedUp.Add(volume);
             else if (last.Settings.Repository.IsFolder && !last.IsOnNetworkStorage && last.NodeId == volume.NodeId)

@@ -73,7 +73,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
         return
         [
             .. HeartbeatDiagnosis.Of(state.Cluster), .. NetworkDiagnosis.Of(state), .. VolumeDiagnosis.Of(state),
-            .. PathDiagnosis.Of(state), .. LabelDiagnosis.Of(state), .. ImageVolumeDiagnosis.Of(state),
+            .. PathDiagnosis.Of(state), .. LabelDiagnosis.Of(state),
             .. CaDiagnosis.OfRotation(state), .. await BackupDiagnosis.RunAsync(manager, state, ct),
             .. await DomainDiagnosis.RunAsync(manager, state, state.Services.Values, ct),
         ];

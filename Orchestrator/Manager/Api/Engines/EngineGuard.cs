@@ -100,7 +100,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
             : await context.Node.ReadEngineUseAsync(request, ct);
         // Null means that no manager responded.
         return use ?? EngineRemovals.WithoutManagers(request)
-            ?? throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know "
+            ?? throw ApiException.Unavailable("no image or volume was deleted, because only the managers know "
                 + "what services need, and they are unreachable or locked: try again later");
     }
 

@@ -49,9 +49,11 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     /// <returns>the API response; null if nothing needs protection, so the engine can prune by itself</returns>
     public async Task<JsonNode?> PruneVolumesAsync()
     {
-        if (!_guard.IsInCluster || !IncludesNamedVolumes(http))
+        if (!_guard.IsInCluster)
             return null;
-        var listed = (await engine.GetAsync("/volumes", _ct)).Field("Volumes").Items();
+        var includesNamed = IncludesNamedVolumes(http);
+        var listed = (await engine.GetAsync("/volumes", _ct)).Field("Volumes").Items()
+            .Where(volume => includesNamed || VolumeInventory.IsAnonymous(volume.Text("Name"))).ToArray();
         var usedByCluster = await _guard.KeptVolumesAsync(listed.Select(volume => volume.Text("Name")), _ct);
         if (usedByCluster.Count == 0)
             return null;

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;
@@ -46,7 +47,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var next = new Explainer(state, Now, usage).Explain(revision);
         var crashLoops = FailingSlot.Of(state, service.Id, Now);
         var explanation = ExplainMapper.ToDto(state, service, pending, next, crashLoops, UnreadyTasks(state, service));
-        if (revision.Spec.Template.HasMounts() && CanReachData(state, service, pending, next))
+        if (state.HasMounts(revision.Spec) && CanReachData(state, service, pending, next))
             OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.ToDto)];

@@ -7,7 +7,6 @@ using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Services.Specs;
-using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -25,7 +24,7 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
         var spec = references.Resolve(ServiceSpecMapper.FromDto(body)); // within a stack, NAME may mean STACK_NAME
         spec = spec with { MayFinish = mayFinish };
         var (id, writeWarnings) = await ServiceWrites.CreateAsync(manager, spec, registryAuth ?? "", ct);
-        var mountWarnings = await MountWarningsAsync(id, previous: null, ct);
+        var mountWarnings = MountWarnings(id, previous: null);
         var warnings = Wire.OrNull(
             [.. SpecWarnings.Of(spec, before) ?? [], .. writeWarnings, .. references.Warnings, .. mountWarnings]);
         return new() { Id = id.Value, Warnings = warnings };
@@ -55,7 +54,7 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
             .. mayBeDeployment
                 ? MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))
                 : MigrationWarnings.Of(spec, before),
-            .. await MountWarningsAsync(stored.Id, stored.Spec, ct),
+            .. MountWarnings(stored.Id, stored.Spec),
         ];
         return [.. SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before) ?? [], .. warnings];
     }
@@ -88,6 +87,8 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
         return ExplainMapper.ToDto(plan, warnings) with { Defaults = defaults };
     }
 
+    public ApiContext Context => context;
+
     private static ServiceSpec Complete(ServiceSpecDto body, StateSnapshot state, Service stored)
     {
         OmittedFields.Restore(body, stored.Spec); // Docker's clients omit the fields that they do not know
@@ -95,10 +96,8 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
         return ServiceSpecMapper.FromDto(body);
     }
 
-    private async Task<string[]> MountWarningsAsync(ServiceId id, ServiceSpec? previous, CancellationToken ct) =>
+    private string[] MountWarnings(ServiceId id, ServiceSpec? previous) =>
     [
-        // The lookup reads the committed service, which a dry run has not changed.
-        .. manager.IsDryRun ? [] : await ImageVolumeWarnings.FindAsync(context, id, previous, ct),
         .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, manager.UserAgent),
         .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
     ];

@@ -86,8 +86,6 @@ internal sealed class TaskMapper(StateSnapshot state)
         Notice = Wire.OrNull(Notice(task, stopBlocker)),
         UploadsNotApplied = stopBlocker is null
             && (task.Status.HasUnappliedUploads || StoredMessages.HasUnappliedUploads(task.Status)) ? true : null,
-        Warnings = OfImageVolumes(task, AnonymousVolumeWarnings.WarningsOf),
-        ImageVolumes = OfImageVolumes(task, AnonymousVolumeWarnings.PathsOf),
         StopBlockedBy = stopBlocker,
         Primary = IsPrimary(task),
         ContainerStatus = task.Status.Container is { } container
@@ -96,10 +94,6 @@ internal sealed class TaskMapper(StateSnapshot state)
         Containers = PodMapper.Statuses(state.SpecOf(task).Template.Pod, task.Status.Containers),
         PortStatus = new() { Ports = Wire.ListOrNull(task.Status.Ports, ServiceSpecMapper.Port) },
     };
-
-    private IReadOnlyList<string>? OfImageVolumes(
-        ServiceTask task, Func<StateSnapshot, ServiceTask, IEnumerable<string>> describe) =>
-        task.Status.ImageVolumes.IsEmpty ? null : Wire.OrNull([.. describe(state, task)]);
 
     /// <summary>Why the task is waiting, has failed, or is about to be stopped; empty if there is no problem.</summary>
     public string Problem(ServiceTask task) => ProblemExceptCrashLoop(task) ?? CrashLoop(task);
@@ -139,10 +133,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         var notice = stopBlocker is null ? task.Status.Notice : $"not stopped yet, because {stopBlocker}";
         if (stopBlocker is null && Primaries.PassesProbe(state, task) && IsPrimary(task) == false)
             notice = "also passes the role probe, but only one task is the primary";
-        if (task.Status.ImageVolumes.IsEmpty)
-            return notice;
-        return string.Join(
-            "; ", AnonymousVolumeWarnings.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
+        return notice;
     }
 
     private string? NodeDownReason(ServiceTask task) =>

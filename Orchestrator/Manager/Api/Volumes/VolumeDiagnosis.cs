@@ -36,7 +36,8 @@ internal static class VolumeDiagnosis
         if (view.IsMissing(volume))
             return new(Severity.Error, Check, $"volume {name} is missing on node {dto.Node}",
                 $"task {dto.UsedBy[0]} does not start without it", dto.Advice!);
-        var isBeingMovedOff = node is { IsDown: false } && Draining.MoveRequestOf(node) is not null;
+        var isBeingMovedOff = node is { IsDown: false }
+            && (Draining.MoveRequestOf(node) is not null || KeptVolumes.MustMove(state, volume));
         if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty && !isBeingMovedOff) // it has a replica's data
             return new(Severity.Warn, Check, $"volume {name} is on node {dto.Node}, which is {dto.NodeState}",
                 $"task {dto.UsedBy[0]} is waiting for that node", dto.Advice

@@ -24,7 +24,7 @@ internal static class VolumeMoveMapper
     /// <summary>The progress of a node's drain. Volume names include their namespace, as a drain spans all.</summary>
     public static NodeVolumeMovesDto DrainOf(StateSnapshot state, Node node)
     {
-        var drainId = Draining.MoveRequestOf(node);
+        var drainId = DrainMoves.RequestOf(state, node);
         return new()
         {
             Moves =

@@ -56,14 +56,19 @@ internal sealed class VolumeView(StateSnapshot state)
         PerNode = volume.IsPerNode,
         Slots = volume.Slots,
         UsedBy = NamesOf(_users.UsersOf(volume)),
-        FailsOver = NamesOf(_users.UsersOf(volume).Where(
-            task => task.PinnedNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
+        FailsOver = NamesOf(_users.UsersOf(volume).Where(task => FailsOver(task, volume))),
+        MovesInDrain = KeptVolumes.MustMove(state, volume, assumesDrain: true) ? true : null,
         Operation = volume.Lock?.Reason, // the operation that has locked the copy, such as a move
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
         Advice = volume.IsActive ? AdviceFor(volume) : null,
         OlderNodeWarning = CurrentCopies.OutdatedNodeWarning(state.Node(volume.NodeId), volume.Name),
     };
+
+    private bool FailsOver(ServiceTask task, Volume volume) => task.PinnedNode is null
+        && (KeptVolumes.KeeperOf(state, volume) is { } service
+            ? KeptVolumes.MayLeaveBehind(state, service, volume)
+            : VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never);
 
     private string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
         [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];

@@ -13,10 +13,12 @@ internal static class VolumeWarnings
     /// <param name="state">the cluster state before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
-        if (!spec.Template.HasMounts())
-            yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
+        foreach (var warning in KeptVolumeWarnings.Of(state, spec, old))
+            yield return warning;
+        if (!spec.Template.HasMounts())
+            yield break;
         foreach (var warning in MultiWriterWarnings.Of(state, spec).Concat(MultiWriterWarnings.OfClaims(state, spec)))
             yield return warning;
         if (MultiWriterWarnings.OfOtherService(state, spec, old) is { } secondDatabaseServer)

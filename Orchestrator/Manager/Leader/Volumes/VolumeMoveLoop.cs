@@ -87,7 +87,7 @@ internal sealed class VolumeMoveLoop(
     private async Task<bool> StartDrainMovesAsync(NodeId id, CancellationToken ct)
     {
         var state = store.Current;
-        if (state.Node(id) is not { } node || Draining.MoveRequestOf(node) is null
+        if (state.Node(id) is not { } node || DrainMoves.RequestOf(state, node) is null
             || DrainMoves.Next(state, node, ids.Next(), clock.GetUtcNow()) is not { IsEmpty: false } changes)
             return false;
         await Loop.TryProposeAsync(proposer, changes, ct);

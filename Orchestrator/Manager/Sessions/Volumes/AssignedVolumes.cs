@@ -10,11 +10,15 @@ internal static class AssignedVolumes
 {
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
-        foreach (var (name, mount) in VolumeMounts.Of(state, task))
+        foreach (var use in VolumeMounts.Of(state, task))
         {
-            if (CopyToMount(name, task, state) is not { } copy)
+            if (CopyToMount(use.Name, task, state) is not { } copy)
                 continue;
-            assignment = MapMounts(assignment, item => item == mount ? MountOfCopy(mount, copy) : item);
+            var mount = use.Mount;
+            if (use.Owner is { } owner)
+                assignment = WithKeptMount(assignment, owner, MountOfCopy(mount, copy));
+            else
+                assignment = MapMounts(assignment, item => item == mount ? MountOfCopy(mount, copy) : item);
             var reference = VolumeReference.To(copy);
             if (IsRequired(copy, task, state) && !assignment.RequiredVolumes.Contains(reference))
                 assignment = assignment with { RequiredVolumes = assignment.RequiredVolumes.Add(reference) };
@@ -42,6 +46,24 @@ internal static class AssignedVolumes
         return task.Eviction is null ? null : copies.FirstOrDefault(copy => copy.EngineName == name);
     }
 
+    /// <summary>Another image may not declare the path, and then keeps its own files there. A database always gets its
+    /// data: a version that expects it elsewhere then refuses to start, instead of starting empty.</summary>
+    private static Assignment WithKeptMount(Assignment assignment, ImageVolumeOwner owner, Mount mount)
+    {
+        var options = mount.Volume! with
+        {
+            NoCopy = true, // a task may have deleted the image's files
+            Labels = owner.IsDatabase ? mount.Volume.Labels : mount.Volume.Labels.Add(StackLabels.IfDeclared, "true"),
+        };
+        var target = assignment.Template.PodContainer(owner.Container)?.Container ?? assignment.Template.Container;
+        return assignment with
+        {
+            Template = assignment.Template.MapContainers(container => ReferenceEquals(container, target)
+                ? container with { Mounts = container.Mounts.Add(mount with { Volume = options }) }
+                : container),
+        };
+    }
+
     /// <summary>The copy's Docker name may differ from the volume's name. The managers rewrite the mount, so that
     /// the agent mounts the right Docker volume.</summary>
     private static Mount MountOfCopy(Mount mount, Volume copy)
@@ -58,7 +80,8 @@ internal static class AssignedVolumes
     /// <see cref="FailoverPolicy.Always"/>, the user has allowed the task to start without its data.</summary>
     private static bool IsRequired(Volume copy, ServiceTask task, StateSnapshot state) =>
         copy is { IsActive: true, IsCreated: true }
-        && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always;
+        && (VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
+            || VolumeInventory.IsAnonymous(copy.EngineName)); // the agent adds no namespace prefix to such a name
 
     /// <summary>Stops Docker from creating a pinned folder that has existed before. If it is missing now, its disk may
     /// just not be mounted, so the node must reject the task instead of starting it on an empty folder.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
@@ -31,6 +32,7 @@ internal sealed partial class ContainerCreator(
     public async Task<string> CreateAsync(RuntimeTask task, CancellationToken ct)
     {
         var api = await client.NegotiateAsync(ct);
+        task = await WithoutUndeclaredVolumesAsync(task, ct);
         var emulatesSubpaths = SubpathMounts.AreEmulated(task, api);
         var body = emulatesSubpaths
             ? SubpathMounts.Map(task, api, Subpaths.StagingDirectoryOf(task.Name))
@@ -63,6 +65,28 @@ internal sealed partial class ContainerCreator(
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
         await _networkConnector.ConnectAsync(id, toConnect, ct);
         return id;
+    }
+
+    /// <summary>An image that no longer declares a kept volume's path, or a parent, has its own files there.</summary>
+    private async Task<RuntimeTask> WithoutUndeclaredVolumesAsync(RuntimeTask task, CancellationToken ct)
+    {
+        if (!task.Container.Mounts.Any(IsConditional))
+            return task;
+        await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
+        await _images.RefreshAsync(task, ct);
+        var name = await _images.FetchAsync(task, ct);
+        var image = await client.RequestAsync((docker, token) => docker.Images.InspectImageAsync(name, token), ct);
+        var declared = (image.Config?.Volumes?.Keys ?? []).Select(MountSources.Normalize).ToList();
+        var mounts = task.Container.Mounts.RemoveAll(
+            mount => IsConditional(mount) && !declared.Exists(path => MountSources.IsWithin(mount.Target, path)));
+        return task with
+        {
+            Container = task.Container with { Mounts = mounts },
+            Pull = task.Pull == PullPolicy.Always ? PullPolicy.Missing : task.Pull, // the tag must not move again
+        };
+
+        static bool IsConditional(Core.Model.Mount mount) =>
+            mount.Volume?.Labels.ContainsKey(StackLabels.IfDeclared) == true;
     }
 
     /// <summary>Pulls the image if needed before the creation, and resolves the user that depends on it.</summary>

@@ -35,6 +35,7 @@ public sealed class DockerRuntime(
     private readonly ContainerProcesses _processes = new();
     private readonly EngineShutdown _shutdown = new(client, time);
     private readonly EngineVolumes _volumes = new(client, cluster);
+    private readonly ImageVolumeTracker _imageVolumes = new(time);
     private readonly EngineDescriber _describer = new(client, cluster, time, images);
     private long _hostMemory;
 
@@ -83,6 +84,7 @@ public sealed class DockerRuntime(
             _ownedContainers.AddConnected(containerId);
         }
         _creator.Subpaths.Prepare(containerId);
+        _imageVolumes.BeforeStart(containerId);
         try
         {
             await SendStartAsync(containerId, ct);
@@ -117,9 +119,14 @@ public sealed class DockerRuntime(
     {
         if (!await IsOwnedAsync(containerId, ct))
             return;
-        var options = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = true };
+        var container = _imageVolumes.MayHaveAnonymousVolumes(containerId) ? await FindAsync(containerId, ct) : null;
+        var anonymous = (container is null ? [] : AnonymousVolumes.Of(container)).ToLookup(_volumes.IsRetained);
+        var options = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = !anonymous[true].Any() };
         await StopOrRemoveAsync(
             (docker, token) => docker.Containers.RemoveContainerAsync(containerId, options, token), ChangeTimeout, ct);
+        foreach (var volume in anonymous[true].Any() ? anonymous[false] : [])
+            await _volumes.RemoveIfUnusedAsync(volume.Name!, ct);
+        _imageVolumes.Forget(containerId);
         _ownedContainers.Remove(containerId);
         _creator.Subpaths.Release(containerId);
         await _creator.Networks.RetryPruneAsync(ct);
@@ -133,13 +140,20 @@ public sealed class DockerRuntime(
     }
 
     public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
-        await FindAsync(containerId, ct) is { } found ? ObservationReader.Read(found, cluster) : null;
+        await FindAsync(containerId, ct) is { } found && ObservationReader.Read(found, cluster) is { } container
+            ? container with { Volumes = _imageVolumes.Inspect(found, container) }
+            : null;
 
     /// <summary>One list call, which the engine serves from memory even if a container is stuck.</summary>
-    /// <remarks>Only stopped containers are inspected, for their exit code. Running ones lack PID and times.</remarks>
+    /// <remarks>Stopped containers are inspected for their exit code, and running ones once for their image volumes.
+    /// The others lack PID and times.</remarks>
     public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)
     {
+        var listedAt = time.GetUtcNow();
         var containers = await client.ListContainersAsync(cluster, ct);
+        _imageVolumes.KeepOnly(containers.Select(container => container.ID), listedAt);
+        var withNewVolumes = containers.Where(container => container.Mounts?.Any(AnonymousVolumes.IsAnonymous) == true)
+            .Select(container => container.ID).Where(id => !_imageVolumes.IsKnownToRun(id)).ToHashSet();
         var listed = containers.Select(summary => ObservationReader.Read(summary, cluster))
             .OfType<ContainerObservation>().ToArray();
         _ownedContainers.Replace(listed.Select(container => container.ContainerId));
@@ -148,9 +162,10 @@ public sealed class DockerRuntime(
         var observed = new ContainerObservation?[listed.Length]; // null: removed since the listing
         await Parallel.ForAsync(
             0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxInspects, CancellationToken = ct },
-            async (i, token) => observed[i] = listed[i].State == ContainerState.Running
-                ? listed[i]
-                : await InspectAsync(listed[i].ContainerId, token));
+            async (i, token) => observed[i] =
+                listed[i].State == ContainerState.Running && !withNewVolumes.Contains(listed[i].ContainerId)
+                    ? listed[i] with { Volumes = _imageVolumes.VolumesOf(listed[i].ContainerId) }
+                    : await InspectAsync(listed[i].ContainerId, token));
         return [.. observed.OfType<ContainerObservation>()];
     }
 
@@ -186,7 +201,7 @@ public sealed class DockerRuntime(
 
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        await foreach (var change in _events.WatchAsync(ct))
+        await foreach (var change in _events.WatchAsync(_imageVolumes, ct))
         {
             if (change.ContainerId is null) // any container may have changed
                 _creator.Logs.ClearCache();
@@ -232,6 +247,8 @@ public sealed class DockerRuntime(
 
     public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
         _volumes.FindUserAsync(volume, ct);
+
+    public void RetainVolumes(IEnumerable<string> engineNames) => _volumes.Retain(engineNames);
 
     public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
 

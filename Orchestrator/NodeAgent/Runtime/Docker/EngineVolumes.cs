@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;
@@ -11,12 +12,39 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     /// <summary>Deleting a large directory takes long.</summary>
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromMinutes(10);
 
+    private volatile ImmutableHashSet<string> _retained = [];
+    private volatile ImmutableHashSet<string> _listed = [];
+
+    /// <inheritdoc cref="IVolumeRuntime.RetainVolumes"/>
+    public void Retain(IEnumerable<string> engineNames) => _retained = [.. engineNames];
+
+    /// <summary>Whether the managers keep this anonymous volume for a replica.</summary>
+    public bool IsRetained(Engine.MountPoint mount) =>
+        _retained.Contains(mount.Name!) || VolumeIdentityFile.Read(mount.Source) is not null;
+
+    /// <summary>Deletes an anonymous volume as the engine does with its container.</summary>
+    public async Task RemoveIfUnusedAsync(string name, CancellationToken ct)
+    {
+        try
+        {
+            await client.RequestAsync(
+                (docker, token) => docker.Volumes.RemoveAsync(name, false, token), RemovalTimeout, ct);
+        }
+        catch (RuntimeException e) when (e.Status() is HttpStatusCode.Conflict or HttpStatusCode.NotFound)
+        {
+            // Another container shares it, and deletes it later.
+        }
+    }
+
     /// <summary>Also makes the engine discover the volume plugins that started after it.</summary>
     public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
     {
         var listed = await client.RequestAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
-        return VolumeIdentityFile.ToInventory(
-            (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(ToEngineVolume));
+        var inventory = VolumeIdentityFile.ToInventory(
+            (listed.Volumes ?? []).Select(ToEngineVolume).Where(volume => VolumeInventory.CanList(volume.Name)
+                || (VolumeInventory.IsAnonymous(volume.Name) && volume.Identity is not null)));
+        _listed = [.. inventory.Select(volume => volume.Name)];
+        return inventory;
     }
 
     /// <summary>Volume and log drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
@@ -124,7 +152,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         {
             await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
                 stream, EngineJson.Default.Message, topLevelValues: true, ct))
-                if (VolumeInventory.CanList(message?.Actor?.ID))
+                if (VolumeInventory.CanList(message?.Actor?.ID) || _listed.Contains(message?.Actor?.ID ?? ""))
                     changed();
         }
         catch (Exception e) when (e is IOException or JsonException)
@@ -155,13 +183,18 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         {
             Name = volume.Driver ?? "", Options = StringMap.Empty.AddRange(volume.Options ?? StringMap.Empty),
         };
+        var identity = volume.Driver == "local" ? VolumeIdentityFile.Read(volume.Mountpoint) : null;
+        // An anonymous volume cannot get a label afterwards, and no other volume can have its name by accident.
+        var id = VolumeInventory.IsAnonymous(volume.Name)
+            ? identity?.Id
+            : ContainerLabels.Find(volume.Labels, LabelNames.VolumeId);
         return new EngineVolume
         {
             Name = volume.Name,
-            Id = ContainerLabels.Find(volume.Labels, LabelNames.VolumeId) is { Length: <= MaxIdLength } id ? id : "",
+            Id = id is { Length: <= MaxIdLength } ? id : "",
             IsLocal = VolumeDrivers.IsLocal(driver),
             Fingerprint = VolumeDrivers.Fingerprint(driver),
-            Identity = volume.Driver == "local" ? VolumeIdentityFile.Read(volume.Mountpoint) : null,
+            Identity = identity,
         };
     }
 }

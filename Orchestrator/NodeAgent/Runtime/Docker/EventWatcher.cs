@@ -19,11 +19,12 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
     private const int JitterSteps = 1000;
 
-    public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
+    public async IAsyncEnumerable<RuntimeEvent> WatchAsync(
+        ImageVolumeTracker volumes, [EnumeratorCancellation] CancellationToken ct)
     {
         var hints = new ChangeHints();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var pump = PumpAsync(hints, stop.Token);
+        var pump = Task.WhenAll(PumpAsync(hints, stop.Token), volumes.PollAsync(hints.Add, stop.Token));
         try
         {
             while (true)

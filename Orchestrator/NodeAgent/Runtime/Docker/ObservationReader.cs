@@ -38,7 +38,6 @@ internal static class ObservationReader
                     .Where(port => ProtocolName.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
                     .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
-            AnonymousVolumes = AnonymousVolumes(details.Mounts),
             Claim = ClaimOf(details),
             Tty = details.Config?.Tty ?? false,
         };
@@ -69,17 +68,12 @@ internal static class ObservationReader
             NameInPod = ContainerLabels.NameInPodOf(summary.Labels, task),
             Health = HealthOfStatus(summary.Status ?? ""),
             Ports = Ports(summary.Ports ?? []),
-            AnonymousVolumes = AnonymousVolumes(summary.Mounts),
             Tty = ContainerLabels.Find(summary.Labels, LabelNames.Tty) is not null,
         };
     }
 
     public static string NameOf(Engine.ContainerListResponse container) =>
         container.Names?.FirstOrDefault()?.TrimStart('/') ?? container.ID;
-
-    private static ImmutableArray<string> AnonymousVolumes(IList<Engine.MountPoint>? mounts) =>
-        (mounts ?? []).Where(mount => mount is { Type: "volume", Name: not null, Destination: not null }
-            && VolumeInventory.IsAnonymous(mount.Name)).Select(mount => mount.Destination!).ToImmutableArray();
 
     private static ContainerState ToContainerState(string? status, bool wasStarted) => status switch
     {

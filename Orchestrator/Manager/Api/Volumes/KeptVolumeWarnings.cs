@@ -1,0 +1,32 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>Says how <see cref="KeptVolumes"/> change the result of a command, and how to choose otherwise. Pure.
+/// </summary>
+internal static class KeptVolumeWarnings
+{
+    /// <param name="old">null for a new service</param>
+    public static IEnumerable<string> Of(StateSnapshot state, ServiceSpec spec, Service? old)
+    {
+        if (!DataDefaults.ApplyTo(spec))
+            yield break;
+        var kept = KeptVolumes.Of(state, spec).ToList();
+        foreach (var copy in kept.DistinctBy(copy => (copy.Owner!.Container, copy.Owner.Path)))
+        {
+            if (old is null)
+                yield return $"{spec.Name} starts with the data that an earlier service of that name wrote to "
+                    + $"{copy.Owner!.Path}. To start empty, scale it to 0, and run swarmnet volume rm --force "
+                    + EngineNames.Arguments(copy.Name);
+            else if (spec.Update?.Order == UpdateOrder.StartFirst)
+                yield return $"the old tasks of {spec.Name} stop first, because their replacements get their data in "
+                    + $"{copy.Owner!.Path}. If that data is disposable, mount a tmpfs or an unnamed volume there";
+        }
+        var unmounted = old is null ? [] : KeptVolumes.Of(state, old.Spec).Except(kept);
+        foreach (var copy in unmounted.DistinctBy(copy => (copy.Owner!.Container, copy.Owner.Path)))
+            if (!VolumeMounts.Of(spec, old!.Id, copy.Owner!.Slot).Any(mount => mount.Name == copy.Name))
+                yield return $"{spec.Name} no longer mounts the data that it wrote to {copy.Owner.Path}. It is kept in "
+                    + $"volume {copy.DisplayName}: to use it, mount that volume";
+    }
+}

@@ -1,0 +1,73 @@
+using Orchestrator.Core.Guesses;
+using Orchestrator.Core.Names;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>An image volume whose data is worth keeping, and its place on the host.</summary>
+/// <param name="MountPoints">the targets of the mounts inside it, relative to it</param>
+internal sealed record LocatedImageVolume(ImageVolume Volume, string Directory, string[] MountPoints);
+
+/// <summary>Reads the anonymous volumes of a container from its inspection.</summary>
+internal static class AnonymousVolumes
+{
+    /// <summary>A file system's clock lags behind the engine's by a few milliseconds.</summary>
+    private static readonly TimeSpan ClockLag = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The volumes that the engine would delete with the container, unless another one uses them.</summary>
+    public static IEnumerable<Engine.MountPoint> Of(Engine.ContainerInspectResponse container) =>
+        (container.Mounts ?? []).Where(mount => IsAnonymous(mount)
+            && StatedMounts(container).All(stated => stated.Source != mount.Name));
+
+    public static bool IsAnonymous(Engine.MountPoint mount) =>
+        mount is { Type: "volume", Name: not null, Destination: not null } && VolumeInventory.IsAnonymous(mount.Name);
+
+    /// <summary>Leaves out the volumes that the spec states, those of other containers, and disposable ones.</summary>
+    public static IEnumerable<LocatedImageVolume> OfImage(Engine.ContainerInspectResponse container, string nameInPod)
+    {
+        foreach (var mount in Of(container))
+        {
+            var path = MountSources.Normalize(mount.Destination!);
+            if (StatedMounts(container).Any(stated => MountSources.Normalize(stated.Target ?? "") == path)
+                || ImageVolumes.IsTemporary(path) || IsInherited(container, mount))
+                continue;
+            var isOfDatabase = RunsDatabase(container);
+            // A user who has mounted a directory inside has chosen what to keep. The rest is usually the image's code.
+            if (!isOfDatabase && container.Mounts!.Any(inner => IsInside(inner.Destination, path) && IsData(inner)))
+                continue;
+            var targets = container.Mounts!.Select(inner => inner.Destination)
+                .Concat(container.HostConfig?.Tmpfs?.Keys ?? []);
+            yield return new(
+                new() { Path = path, EngineName = mount.Name!, Container = nameInPod, IsOfDatabase = isOfDatabase },
+                mount.Source ?? "",
+                [
+                    .. targets.Where(target => IsInside(target, path))
+                        .Select(target => MountSources.Normalize(target!)[(path.Length + 1)..]),
+                ]);
+        }
+    }
+
+    private static IList<Engine.Mount> StatedMounts(Engine.ContainerInspectResponse container) =>
+        container.HostConfig?.Mounts ?? [];
+
+    private static bool IsInside(string? target, string parent) =>
+        MountSources.Normalize(target ?? "").StartsWith($"{parent}/", StringComparison.Ordinal);
+
+    private static bool IsData(Engine.MountPoint mount) => mount.RW && mount.Type switch
+    {
+        "volume" => !IsAnonymous(mount),
+        "bind" => Directory.Exists(mount.Source),
+        _ => false,
+    };
+
+    /// <summary>A volume from <c>--volumes-from</c> is older than the container.</summary>
+    private static bool IsInherited(Engine.ContainerInspectResponse container, Engine.MountPoint mount) =>
+        container.HostConfig?.VolumesFrom is [_, ..]
+        && !(VolumeWriteCheck.CreationTimeOf(mount.Source ?? "") > container.Created - ClockLag);
+
+    private static bool RunsDatabase(Engine.ContainerInspectResponse container) =>
+        container.Config is { } config && DatabaseServers.KindOf(
+            config.Image ?? "", config.Entrypoint ?? [], config.Cmd ?? [], config.Env ?? [],
+            container.Mounts!.Where(mount => mount.RW).Select(mount => mount.Destination ?? ""))
+            is not (DatabaseKind.None or DatabaseKind.Redis);
+}

@@ -1,0 +1,24 @@
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Volumes;
+
+/// <summary>Collects the image volumes for a task's status. Pure.</summary>
+internal static class ReportedImageVolumes
+{
+    /// <summary>A volume that was reported stays in the status, even if its container has vanished. A write stays too,
+    /// because the evidence for some writes ends with a restart of both the container and the daemon.</summary>
+    public static ImmutableArray<ImageVolume> Of(TaskRecord task, InspectResult observed)
+    {
+        var (main, known) = ((observed as InspectResult.Present)?.Container.Volumes ?? [], task.Status.Volumes);
+        if (main.IsEmpty && observed.PodContainers is null)
+            return known;
+        var sidecars = (observed.PodContainers ?? []).Where(container =>
+            task.Assignment.Template.PodContainer(container.NameInPod) is { Kind: PodContainerKind.Sidecar });
+        return
+        [
+            .. known.Concat(main).Concat(sidecars.SelectMany(container => container.Volumes))
+                .GroupBy(volume => volume.EngineName).Select(reports => reports.MaxBy(volume => volume.IsWritten)!)
+                .Take(ImageVolumes.MaxCount),
+        ];
+    }
+}
