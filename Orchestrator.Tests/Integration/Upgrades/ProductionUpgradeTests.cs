@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>Upgrades three managers host by host, with a domain, a pod and backups. The volumes are on host3.</summary>
+/// <summary>Upgrades three managers host by host, with a domain, a pod, an image's volume and backups. The volumes are on host3.</summary>
 [Category("Lab"), NonParallelizable]
 internal sealed class ProductionUpgradeTests
 {
@@ -29,6 +29,11 @@ internal sealed class ProductionUpgradeTests
         await _cluster.MustAsync($"secret create restic {password}");
         await CreateAsync("site", $"--domain {Domain} --domain-tls off --http-port 80 --replicas 2", replicas: 2);
         await CreateAsync("pod", "--sidecar name=side,image=busybox:local");
+        var container = await Lab.DockerAsync(3, "create", "nginx:latest");
+        await Lab.DockerAsync(3, "commit", "--change", "VOLUME /data", container.Trim(), "cache:1");
+        await Lab.DockerAsync(3, "rm", container.Trim());
+        await CreateAsync("cache", "--constraint node.hostname==host3 --pull never", image: "cache:1");
+        await RunAsync("exec", "cache", "sh", "-c", "echo saved >/data/row");
         await CreateWithBackupAsync("db");
         await CreateWithBackupAsync("dumped", "--command", "cat /data/row");
         await CreateWithBackupAsync("uploads", "--consistency", "live", "--keep-last", "2");
@@ -63,6 +68,10 @@ internal sealed class ProductionUpgradeTests
         Assert.That(await _cluster.AllContainersAsync(), Is.EqualTo(containers), "an upgrade restarts no container");
         Assert.That(await RunningTasksAsync(), Is.EquivalentTo(tasks), "an upgrade replaces no task");
 
+        await Eventually.Get("the adoption of the image's volume", () => RunAsync("volume", "ls", "-q"), names => names.Contains("cache.data-1"));
+        await RunAsync("service", "update", "--force", "--update-monitor", "1s", "cache");
+        Assert.That(await RunAsync("exec", "cache", "cat", "/data/row"), Is.EqualTo("saved"));
+
         await ScheduleAsync("");
         await CheckRestoreAsync("db");
         await CheckRestoreAsync("dumped", "--command", "tee /data/row");
@@ -74,9 +83,9 @@ internal sealed class ProductionUpgradeTests
     private async Task<(string Task, string Container, int Pid)[]> RunningTasksAsync() =>
         [.. (await _cluster.Api.RunningAsync()).Select(task => (task.Id, task.ContainerId, task.Pid))];
 
-    private async Task CreateAsync(string name, string flags, int replicas = 1)
+    private async Task CreateAsync(string name, string flags, int replicas = 1, string image = "nginx:latest")
     {
-        await _cluster.MustAsync($"service create -d --no-resolve-image --name {name} {flags} nginx:latest");
+        await _cluster.MustAsync($"service create -d --no-resolve-image --name {name} {flags} {image}");
         await _cluster.Api.WaitRunningAsync(name, replicas);
     }
 

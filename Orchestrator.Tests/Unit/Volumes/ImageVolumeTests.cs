@@ -314,8 +314,8 @@ internal sealed class ImageVolumeTests
         Assert.That(EngineUses.Of(State, State.Nodes["a"], request).KeptVolumes, Is.Empty);
     }
 
-    [TestCase(false), TestCase(true)]
-    public void It_is_saved_with_the_files_of_the_replicas_named_volume(bool isDump)
+    [TestCase(false, false), TestCase(false, true), TestCase(true, false)]
+    public void It_is_saved_with_the_files_of_the_replicas_named_volume(bool isDump, bool isRemoved)
     {
         CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
         var policy = new BackupPolicy
@@ -324,6 +324,8 @@ internal sealed class ImageVolumeTests
             Settings = new() { Repository = new() { Location = "/backups", PasswordSecret = "key" }, Command = isDump ? ["dump"] : [] },
         };
         Cluster.Plane.Apply(Change.Create(policy));
+        if (isRemoved)
+            Cluster.Remove(_app);
 
         string[] expected = isDump ? ["files"] : ["files", Name];
         Assert.That(new BackupCatalog(State).VolumesOf(policy), Is.EqualTo(expected));

@@ -44,12 +44,19 @@ public sealed class BackupCatalog(StateSnapshot state)
             .FirstOrDefault(policy => policy.Covers(volume));
 
     /// <summary>A kept image volume is saved with the files of the named volumes that its replica writes to.</summary>
-    private BackupPolicy? InheritedPolicyOf(Volume copy) =>
-        copy.Owner is { Slot: > 0 } owner && KeptVolumes.ServiceOf(state, copy) is { } service
+    private BackupPolicy? InheritedPolicyOf(Volume copy)
+    {
+        if (copy.Owner is not { } owner)
+            return null;
+        var named = KeptVolumes.ServiceOf(state, copy) is { } service
             ? VolumeMounts.Of(service.Spec, service.Id, owner.Slot).Where(mount => !mount.Mount.ReadOnly)
-                .Select(mount => StatedPolicyOf(copy.Namespace, EngineNames.DisplayName(mount.Name)))
-                .FirstOrDefault(policy => policy is { Settings.Command.IsEmpty: true })
-            : null;
+                .Select(mount => mount.Name)
+            : state.VolumesOn(copy.NodeId) // a removed service may be deployed again
+                .Where(other => other.Namespace == copy.Namespace && other.Slots.Intersect(copy.Slots).Any())
+                .Select(other => other.Name);
+        return named.Select(name => StatedPolicyOf(copy.Namespace, EngineNames.DisplayName(name)))
+            .FirstOrDefault(policy => policy is { Settings.Command.IsEmpty: true });
+    }
 
     private IEnumerable<string> KeptVolumesIn(string ns) =>
         FeatureIndex.ImageVolumesIn(state, ns).Select(copy => copy.DisplayName);
