@@ -31,8 +31,9 @@ internal sealed class LocalBuildLabTests
 
         await cluster.Api.WaitRunningAsync("shop_web", 1);
         Assert.That((await cluster.MustAsync("exec shop_web cat /built")).Output, Does.Contain("dockerfile_inline"));
+        // Docker truncates a relative time to whole seconds, which can leave out the entire deployment.
         var actions = await cluster.Lab.DockerAsync(
-            1, "events", "--since=1", "--until=0s", "--filter=type=image", "--format={{.Action}}");
+            1, "events", "--since=1", $"--until={DateTime.UtcNow:O}", "--filter=type=image", "--format={{.Action}}");
         Assert.That(actions, Does.Contain("tag").And.Not.Contain("save"));
         Assert.That(await cluster.Lab.DockerAsync(1, "images"), Does.Not.Contain("swarmnet-build"));
     }

@@ -35,6 +35,9 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     /// <summary>Supplies the results of commands executed in containers.</summary>
     public Func<string, ExecResult> Answer { get; set; } = static _ => new ExecResult(0, "");
 
+    /// <summary>The <c>VOLUME</c> paths by image.</summary>
+    public Dictionary<string, ImmutableArray<string>> VolumesOfImages { get; } = [];
+
     public bool SendsEvents { get; set; } = true;
 
     public int LogLines { get; set; } = 2;
@@ -106,9 +109,12 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
             PreparedMembers[id] = task;
         if (Notice.Length > 0)
             task.Notify(Notice);
-        _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { NameInPod = nameInPod });
+        _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { NameInPod = nameInPod, Hostname = task.Container.Hostname });
         return id;
     }
+
+    public Task<ImmutableArray<string>> ReadImageVolumesAsync(RuntimeTask task, CancellationToken ct) =>
+        Task.FromResult(VolumesOfImages.GetValueOrDefault(task.Container.Image, []));
 
     public Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
 

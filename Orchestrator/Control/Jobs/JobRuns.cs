@@ -50,6 +50,10 @@ internal static class JobRuns
         })],
     };
 
+    /// <param name="tasks">the active tasks of one run</param>
+    public static int FailuresOf(ServiceTask[] tasks) => tasks.Where(HasFailed).Count(TaskExits.CountsAsFailure)
+        + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
+
     private static JobStatus StartIfDue(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
     {
         if (schedule.NextAfter(plan.Now) is { } next)
@@ -75,9 +79,7 @@ internal static class JobRuns
     private static JobRun EndIfFinished(TaskPlan plan, Service service, JobRun run)
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
-        var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
-        var failures = failed.Count(TaskExits.CountsAsFailure)
-            + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
+        var (failed, failures) = (Array.FindAll(tasks, HasFailed), FailuresOf(tasks));
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(JobOutcome.Failed,
                 $"{failures} tasks failed, exceeding the backoff limit of {limit}{LastError(failed)}");
@@ -106,6 +108,9 @@ internal static class JobRuns
         JobRun Ended(JobOutcome outcome, string message) =>
             run with { EndedAt = plan.Now, Outcome = outcome, Message = message };
     }
+
+    private static bool HasFailed(ServiceTask task) =>
+        task.Status.State is > TaskState.Complete and < TaskState.Orphaned;
 
     private static string LastError(ServiceTask[] failed) =>
         failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } error }

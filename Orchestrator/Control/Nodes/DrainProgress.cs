@@ -1,5 +1,4 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Nodes;
 
@@ -14,6 +13,7 @@ public sealed record DrainWait(string Reason, string? BlockedBy = null);
 public sealed class DrainProgress(ReconcileContext context, Func<ServiceTask, string> problemOf)
 {
     private const string Stopping = "is stopping";
+    private const string MayComplete = "can run to completion until the deadline";
 
     private readonly StateSnapshot _state = context.State;
     private readonly BlockedStops _blockedStops = new(context.State);
@@ -27,6 +27,8 @@ public sealed class DrainProgress(ReconcileContext context, Func<ServiceTask, st
             return null;
         if (!task.IsDesiredToRun() || _state.Service(task.ServiceId) is not { } service)
             return new(Stopping);
+        if (DrainedJobs.ReasonToWait(_state, task) is { } job)
+            return new($"keeps running: {job}");
         var hasDeadline = Draining.ExplicitDeadlineOf(node) is not null;
         if (_blockedStops.ReasonOf(task) is { } limit)
             return new($"keeps running: {limit}", hasDeadline ? null : limit);
@@ -40,10 +42,10 @@ public sealed class DrainProgress(ReconcileContext context, Func<ServiceTask, st
             const string obstacle = "its node is down, and its service must stay available";
             return new($"is not stopped: {obstacle}", hasDeadline ? null : obstacle);
         }
-        return new(ReasonOf(task, service, moves));
+        return new(ReasonOf(task, moves));
     }
 
-    private string ReasonOf(ServiceTask task, Service service, ServiceMoves moves)
+    private string ReasonOf(ServiceTask task, ServiceMoves moves)
     {
         if (task.Status.State != TaskState.Running)
             return Stopping;
@@ -53,12 +55,14 @@ public sealed class DrainProgress(ReconcileContext context, Func<ServiceTask, st
             return "keeps running until the task that it shares a network or volumes with may stop";
         if (NodeEviction.AwaitsClients(moves.Plan, task))
             return "keeps running until the node's tasks that depend on it have stopped";
+        if (DrainedJobs.Keep(moves.Plan, task))
+            return DrainedJobs.JobThatKeeps(_state, task)!.Id == task.Id
+                ? MayComplete
+                : "keeps running until the job that uses it has ended, or until the deadline";
         if (task.PinnedNode is not null || NodeEviction.MustLeave(moves.Plan, task))
             return Stopping;
-        if (task.IsOfJob() || OneShots.IsMigrating(_state, task))
-            return "can run to completion until the deadline";
-        if (OneShots.MigrationsUsing(_state, service).Any())
-            return "keeps running until the migration that uses it has ended";
+        if (task.IsOfJob())
+            return MayComplete;
         return moves.ByTask.TryGetValue(task.Id, out var move)
             ? ReasonOf(move, moves.Progress.Order)
             : "keeps running; its move has not begun yet";

@@ -80,8 +80,9 @@ public sealed class NodeController : IController
             return cancelledMoves;
         var reason = $"node {node.Description.Hostname} is drained";
         return tasks.Where(task => LacksDrainMark(context.State, task))
-            // A global task cannot move. It is marked only to start the deadline that overrides its disruption budget.
-            .Where(task => task.PinnedNode is null || NodeEviction.IsProtectedFromDrain(context.State, task))
+            // A global task cannot move. It is marked only to start a stated deadline, which overrides its protection.
+            .Where(task => task.PinnedNode is null || NodeEviction.IsProtectedFromDrain(context.State, task)
+                || DrainedJobs.JobThatKeeps(context.State, task) is not null)
             .Select(task => Change.Update(StopPermit.RequestMove(task, isDrain: true, reason, context.Now)))
             .Concat(cancelledMoves);
     }

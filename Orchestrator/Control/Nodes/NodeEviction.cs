@@ -10,11 +10,13 @@ namespace Orchestrator.Control.Nodes;
 /// <remarks>The tasks of global services and global jobs have a <c>PinnedNode</c>, like DaemonSet pods. A sidecar
 /// shares the network or volumes of another task, its owner, and stops with it. <c>WithDependents</c> adds a task's
 /// sidecars, and <c>WithDependencies</c> adds its owners. A client only calls another service, which it names in
-/// <c>depends_on</c> or as its forward auth server. Four rules delay a drain:
+/// <c>depends_on</c> or as its forward auth server. Five rules delay a drain:
 /// 1. A global service's task leaves last.
 /// 2. A task that can move keeps running while its replacement starts.
 /// 3. A protected task, which cannot move but must stay available, waits for its disruption budget. So do its sidecars.
-/// 4. A task that cannot move waits until its clients on the node have stopped.</remarks>
+/// 4. A task that cannot move waits until its clients on the node have stopped.
+/// 5. A job that may not be restarted runs to its end, and so do the tasks that it needs (<see cref="DrainedJobs"/>).
+/// </remarks>
 public static class NodeEviction
 {
     internal static bool MustLeave(TaskPlan plan, ServiceTask task)
@@ -25,8 +27,8 @@ public static class NodeEviction
             return true;
         if (!IsBeingDrained(plan.State, task))
             return false;
-        var isDelayed = LeavesLast(plan.State, task) || IsInGracePeriod(plan, task) || WaitsForBudget(plan, task)
-            || AwaitsClients(plan, task);
+        var isDelayed = LeavesLast(plan.State, task) || IsInGracePeriod(plan, task) || DrainedJobs.Keep(plan, task)
+            || WaitsForBudget(plan, task) || AwaitsClients(plan, task);
         return !isDelayed;
     }
 

@@ -58,8 +58,9 @@ internal static class GlobalTasks
             return;
         if (node.Spec.Availability == Availability.Drain)
         {
-            // The task waits for the node's other tasks, which may need it, and for its disruption budget.
-            var mustWait = NodeEviction.LeavesLast(plan.State, task) || NodeEviction.WaitsForBudget(plan, task);
+            // The task waits for the node's other tasks, which may need it, for a job, and for its disruption budget.
+            var mustWait = NodeEviction.LeavesLast(plan.State, task) || DrainedJobs.Keep(plan, task)
+                || NodeEviction.WaitsForBudget(plan, task);
             if (!mustWait)
                 plan.TryEvict(task, StopCause.ForcedDrain, reason);
         }

@@ -62,6 +62,11 @@ public static class Restarts
         };
     }
 
+    /// <summary>Whether the policy would restart the unfinished task if it had failed at its last change.</summary>
+    internal static bool HasAttemptLeft(ServiceTask task, RestartPolicy? policy) =>
+        policy?.Condition != RestartCondition.None && (policy?.MaxAttempts is not ({ } max and > 0)
+            || (ulong)AttemptsInWindow(task, policy, task.Meta.UpdatedAt).Length < max);
+
     private static int ConsecutiveFailures(ServiceTask ended) =>
         RanStably(ended) ? 1 : (ended.Restart?.Failures ?? 0) + 1;
 

@@ -50,7 +50,7 @@ internal sealed class UpdateProgress
         var cause = MoveCauseOf(task);
         if (cause is null || !OneShots.MigrationsUsing(_plan.State, _service).Any())
             return cause;
-        // Like a job, a migration finishes where it is, and keeps its database. Only a drain's deadline stops them.
+        // Like a job, a migration finishes where it is, and keeps its database. Only a stated deadline stops them.
         _plan.RequeueAt(_plan.Now + OneShots.PollInterval);
         return null;
     }
@@ -58,7 +58,7 @@ internal sealed class UpdateProgress
     private StopCause? MoveCauseOf(ServiceTask task)
     {
         if (task is { Run: 0, Eviction.IsDrain: true })
-            return NodeEviction.AwaitsClients(_plan, task) ? null : StopCause.Drain;
+            return NodeEviction.AwaitsClients(_plan, task) || DrainedJobs.Keep(_plan, task) ? null : StopCause.Drain;
         if (ViolatesConstraints(task))
             return StopCause.Constraints;
         return task is { Run: 0, Eviction.IsGraceful: true } ? StopCause.Rebalancing : null;

@@ -48,6 +48,23 @@ internal sealed class CrashLoops(
             $"task {unhealthy.Id} is {unhealthy.Status.Error}");
     }
 
+    /// <summary>A task whose start is spared does not crash either. It keeps running after the deadline, because it may
+    /// be importing data. The time counts from its last change, because it may have waited long for a dependency.
+    /// </summary>
+    /// <returns>null if the service has no such task</returns>
+    public RolloutStatus? StatusOfSparedStart(ServiceRollout rollout)
+    {
+        if (rollout.Service.UpdateStatus is { IsInProgress: true } // an update has its own deadline
+            || rollout.UpToDateTasks.Find(task => StartGraces.IsSpared(context.State, task)) is not { } spared)
+            return null;
+        var start = spared.Meta.UpdatedAt > deploymentStart ? spared.Meta.UpdatedAt : deploymentStart;
+        var deadline = start + ServiceOptions.UpdateDeadline.Of(rollout.Service.Spec);
+        return StatusByDeadline(spared, deadline, deadline > context.Now
+            ? spared.Status.Error
+            : $"task {spared.Id} has not passed its health check within its --update-deadline. It keeps running, "
+                + "because it may still be preparing its data");
+    }
+
     /// <returns>null unless the service has failed by a crash loop whose last task had been ready</returns>
     public RolloutStatus? LoopAfterReadiness(ServiceRollout rollout) =>
         WorstTaskOf(rollout) is { Status.Restarts: 0 } task && CrashesOf(task) >= Restarts.CrashLoop

@@ -19,6 +19,7 @@ public static class ServiceVerdict
         if (status.Stage != RolloutStage.Pending || service.Spec.Mode.IsJob
             || service.UpdateStatus is { IsInProgress: true })
             return status;
-        return new CrashLoops(context, [rollout], changedAt).LoopAfterReadiness(rollout) ?? status;
+        var crashLoops = new CrashLoops(context, [rollout], changedAt);
+        return crashLoops.LoopAfterReadiness(rollout) ?? crashLoops.StatusOfSparedStart(rollout) ?? status;
     }
 }

@@ -73,6 +73,9 @@ public static class LabelNames
     /// <summary>JSON: the networks to connect before the start, if the engine could not do so at creation.</summary>
     public const string PendingNetworks = "swarmnet.joins";
 
+    /// <summary>The targets of the mounts that were empty when the container was created, one per line.</summary>
+    public const string NewMounts = "swarmnet.new-mounts";
+
     /// <summary>Present if the container's log is raw, which the engine's container list does not show.</summary>
     public const string Tty = "swarmnet.tty";
 
@@ -93,6 +96,7 @@ public static class LabelNames
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
         DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure, RestartsWith,
+        NewMounts,
     ];
 }
 

@@ -69,6 +69,9 @@ internal static class AssignmentBuilder
             Claims = spec.Labels.ContainsKey(OneOffLabels.Source) ? [] : WriterClaims.Of(state, task),
             MustListen = task.IsIsolated, // isolated while a dump is restored, which needs the database to listen
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
+            StableHostname = StableHostnames.Of(spec, task),
+            StartGrace = StartGraces.Of(state, task),
+            KeepsImageVolumes = KeptVolumes.ApplyTo(state, spec),
         };
     }
 

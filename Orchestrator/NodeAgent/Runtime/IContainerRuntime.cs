@@ -21,6 +21,10 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <exception cref="RuntimeException">Pending: a task whose network or volumes it shares is not running</exception>
     Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct);
 
+    /// <summary>Pulls the image as <see cref="PrepareAsync"/> would, and returns its <c>VOLUME</c> paths.</summary>
+    Task<ImmutableArray<string>> ReadImageVolumesAsync(RuntimeTask task, CancellationToken ct) =>
+        Task.FromResult(ImmutableArray<string>.Empty);
+
     /// <summary>Does nothing if the container is already running.</summary>
     Task StartAsync(string containerId, CancellationToken ct);
 
@@ -142,6 +146,9 @@ public sealed record RuntimeTask(
     /// <summary>No label replaces the claim that the container's configuration may give it.</summary>
     public bool HasDefaultClaims { get; init; }
 
+    /// <summary>If set, the runtime records the container's <see cref="NewMount"/>s.</summary>
+    public StartGrace? StartGrace { get; init; }
+
     /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
     public Action<string> Notify { get; init; } = _ => { };
 
@@ -248,6 +255,11 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 
     /// <summary>The claim of the database that the container is configured to run; null in a listing.</summary>
     public WriterClaim? Claim { get; init; }
+
+    /// <summary>Like <see cref="Hostname"/>, it may be missing in a listing.</summary>
+    public ImmutableArray<NewMount> NewMounts { get; init; } = [];
+
+    public string Hostname { get; init; } = "";
 
     /// <summary>The container's log is one raw stream without frames.</summary>
     public bool Tty { get; init; }

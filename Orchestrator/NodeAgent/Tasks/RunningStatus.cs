@@ -1,3 +1,4 @@
+using Orchestrator.Core.Options;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
@@ -19,12 +20,16 @@ internal readonly struct RunningStatus(
 
     private bool IsUnhealthy => observed.Container.Health == ContainerHealth.Unhealthy;
 
+    private bool IsSpared => SparedStarts.EndOf(task, observed.Container, now) is not null
+        && !ServiceOptions.KeepsUnhealthy.Read(task.Assignment.ServiceLabels);
+
     public TaskStatus Build()
     {
         var status = ContainerStatusOf(IsWaiting ? TaskState.Starting : TaskState.Running);
         // Load balancers send no new connections to a running task that has an error.
         if (NotReadyReason() is { } reason)
-            status = status.WithError($"not ready: {reason}", TaskError.Of(TaskErrorKind.NotReady));
+            status = status.WithError(
+                $"not ready: {reason}", new() { Kind = TaskErrorKind.NotReady, IsInStartGrace = IsSpared });
         var isRestarting = status.State == TaskState.Starting && task.Status.State == TaskState.Running;
         if (isRestarting)
             status = status with
@@ -51,6 +56,8 @@ internal readonly struct RunningStatus(
             {
                 // A listing has less detail than an inspection, so keep the previous values for missing fields.
                 ContainerId = running.ContainerId, Pid = running.Pid > 0 ? running.Pid : previous.Container?.Pid ?? 0,
+                HasStableHostname = previous.Container is { HasStableHostname: true }
+                    || (running.Hostname.Length > 0 && running.Hostname == task.Assignment.StableHostname),
             },
             Suspension = previous.Suspension,
             Restarts = previous.Restarts,
@@ -75,7 +82,7 @@ internal readonly struct RunningStatus(
     private string? NotReadyReason()
     {
         if (IsUnhealthy)
-            return "the health check fails";
+            return IsSpared ? SparedStarts.Reason : "the health check fails";
         if (task.ReadinessError.Length > 0)
             return task.ReadinessError;
         return portCheck is not null && StartupPortCheck.IsOverdue(task, portCheck)

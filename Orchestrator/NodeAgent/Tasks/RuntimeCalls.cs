@@ -188,11 +188,33 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         foreach (var container in others.Select(other => other.Spec).Prepend(main))
             await _disks.RequireMountedAsync(container.Container, ct);
         main = await AttachNetworksAsync(main with { Notify = notify }, task, ct);
+        if (task.StableHostname.Length > 0)
+            main = await WithStableHostnameAsync(task, main, others, ct);
         await Scratch.CreateAsync( // no container starts yet, so subpaths are not mounted until BeforeStartAsync
             [.. main.Scratch, .. others.SelectMany(one => one.Spec.Scratch)], starts: false, ct);
         return record.IsPod
             ? await PreparePodAsync(task, main, others, notify, ct)
             : await agent.Runtime.PrepareAsync(main, ct);
+    }
+
+    /// <summary>Names a task that keeps data. Its first task has no volume yet, so its images are read.</summary>
+    private async Task<RuntimeTask> WithStableHostnameAsync(
+        Assignment task, RuntimeTask main, (string Name, RuntimeTask Spec)[] others, CancellationToken ct)
+    {
+        var keepsData = task.Template.AllContainers().SelectMany(KeptData.MountsOf).Any()
+            || main.Shared.Any(source => source.Dependency is { Volumes: true, ReadOnly: false });
+        if (!keepsData && task.KeepsImageVolumes)
+        {
+            keepsData = await HasImageVolumeAsync(main);
+            main = main with { Pull = main.Pull == PullPolicy.Always ? PullPolicy.Missing : main.Pull }; // just pulled
+            foreach (var (name, spec) in others)
+                await WithNamedErrorsAsync(name, async () => keepsData = keepsData || await HasImageVolumeAsync(spec));
+        }
+        return keepsData ? main with { Container = main.Container with { Hostname = task.StableHostname } } : main;
+
+        async Task<bool> HasImageVolumeAsync(RuntimeTask spec) => (await agent.Runtime.ReadImageVolumesAsync(spec, ct))
+            .Except(spec.Scratch.Select(scratch => scratch.Target))
+            .Any(path => KeptData.IncludesImageVolume(spec.Container, path));
     }
 
     /// <summary>Creates the pause container first and the main one last. If that exists, the pod is complete.</summary>

@@ -45,6 +45,7 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 Pull = task.Pull,
                 OffersPeerImages = true, // other nodes may supply an image that cannot be pulled
                 RequiredVolumes = task.RequiredVolumes,
+                StartGrace = task.StartGrace,
                 Claims = [.. ClaimsOf(task, podContainer, container, context)],
                 HasDefaultClaims = !task.ServiceLabels.ContainsKey(ServiceOptions.SingleWriter.Label)
                     && !task.ServiceLabels.ContainsKey(OneOffLabels.Source),

@@ -6,7 +6,8 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Chooses the next step for a task whose container runs. An unhealthy task is stopped, unless its service
-/// keeps it. For any other, each change of its <see cref="RunningStatus"/> is reported. Pure.</summary>
+/// keeps it or its start is spared. For any other, each change of its <see cref="RunningStatus"/> is reported. Pure.
+/// </summary>
 /// <remarks>Two things poll the container's sockets meanwhile. The port check waits until a starting task listens on
 /// known ports. Afterwards, port scans find out on which ports it listens, for the HTTP proxy.</remarks>
 internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
@@ -14,11 +15,14 @@ internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present o
     public Step Next()
     {
         var running = observed.Container;
-        var mustReplace = running.Health == ContainerHealth.Unhealthy
+        var lacksDetails = running is { Pid: 0, StartedAt: null };
+        if (lacksDetails && SparedStarts.MayApplyTo(task, running))
+            return TaskStepper.Inspect(task);
+        var mustReplace = running.Health == ContainerHealth.Unhealthy && SparedStarts.EndOf(task, running, now) is null
             && !ServiceOptions.KeepsUnhealthy.Read(task.Assignment.ServiceLabels);
         if (task.Unhealthy || task.LivenessError.Length > 0 || mustReplace)
             return LeaveLoadBalancing() ?? TaskStepper.Stop(task) with { Unhealthy = true }; // sets task.Unhealthy
-        if (running is { Pid: 0, StartedAt: null } && NeedsDetails())
+        if (lacksDetails && NeedsDetails())
             return TaskStepper.Inspect(task);
         var portCheck = StartupPortCheck.For(task, observed, now);
         if (portCheck is not null && observed.CheckedAt is null)
@@ -40,6 +44,8 @@ internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present o
 
     private Step NextPoll(Step.Probe? portCheck)
     {
+        if (SparedStarts.EndOf(task, observed.Container, now) is { } end)
+            return new Step.Wait(end) { IsWatching = true };
         if (portCheck is null) // wake for the next port scan, or at the end of minReadySeconds
             return TaskMinReady.LimitWait(task, PortScanner.NextScan(task, observed, now) ?? new Step.Wait(null), now);
         var due = observed.CheckedAt!.Value + StartupPortCheck.Interval(task, observed.Container, now);

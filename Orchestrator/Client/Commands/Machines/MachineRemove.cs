@@ -130,12 +130,13 @@ internal sealed class MachineRemove(
     private async Task DrainAsync(Machine machine, string id, CancellationToken ct)
     {
         machine.Report("draining the node");
-        await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
+        foreach (var warning in await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct))
+            machine.Report($"warning: {warning}");
         var views = await NamespaceView.AllAsync(cli, ct);
         await machine.WaitAsync("drain", DrainTimeout, async () =>
         {
             var tasks = await DrainWatcher.RemainingAsync(views, id, ct);
-            return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? $"tasks on the node: {tasks.Count}" : null;
+            return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? DrainWatcher.Describe(tasks) : null;
         }, ct);
     }
 
@@ -149,9 +150,11 @@ internal sealed class MachineRemove(
                 ? "it is still a manager" : null, ct);
     }
 
-    private async Task UpdateAsync(string id, Func<NodeSpecDto, NodeSpecDto> change, CancellationToken ct)
+    /// <returns>the warnings</returns>
+    private async Task<IReadOnlyList<string>> UpdateAsync(
+        string id, Func<NodeSpecDto, NodeSpecDto> change, CancellationToken ct)
     {
         var node = await cli.Api.GetNodeAsync(id, ct);
-        await cli.Api.UpdateNodeAsync(node, change(node.Spec), force: false, ct);
+        return await cli.Api.UpdateNodeAsync(node, change(node.Spec), force: false, ct);
     }
 }

@@ -84,7 +84,7 @@ internal static class DrainWatcher
         select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {task.Drain.BlockedBy}")
         .FirstOrDefault();
 
-    private static string Describe(List<RemainingTask> tasks)
+    public static string Describe(List<RemainingTask> tasks)
     {
         var lines = new List<string> { $"{DecisionText.Count(tasks.Count, "task")} remaining on the node" };
         foreach (var (view, row, drain) in tasks.Where(task => task.Row.Task.ServiceId is not null)

@@ -26,7 +26,7 @@ internal static class NodeDrain
         [
             Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
             Flag.Text("--deadline", "Stop remaining tasks after this time, even beyond --max-unavailable (default 1m, "
-                + "which spares tasks with volumes and a budget)", "duration"),
+                + "which spares tasks with volumes and a budget, and jobs that may not be restarted)", "duration"),
             Flag.Switch("--detach", "Do not wait for the tasks to leave", "-d"),
         ],
     };
@@ -51,7 +51,7 @@ internal static class NodeDrain
             : await NodeVolumes.DrainWarningsAsync(cli, node.Id, ct);
         var pathWarnings = await cli.Api.PathWarningsAsync(node.Id, ct);
         var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(cli, node.Id, ct);
-        await cli.Api.UpdateNodeAsync(node, spec, force: false, ct);
+        cli.Warn(await cli.Api.UpdateNodeAsync(node, spec, force: false, ct));
         cli.Error.Write(warnings);
         if (warnings.Length > 0 && !movesVolumes)
             cli.Error.WriteLine($"To take the volumes along, add {MoveVolumes}.");

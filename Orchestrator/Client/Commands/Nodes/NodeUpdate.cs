@@ -14,8 +14,8 @@ internal static class NodeUpdate
         [
             Flag.Text("--availability", "active (accept tasks), pause (no new tasks) or drain (move tasks away)"),
             Flag.Switch("--wait", "With --availability drain: wait until all tasks have moved, and show progress"),
-            Flag.Text("--deadline", "With --availability drain: stop remaining tasks after this time (default 1m)",
-                "duration"),
+            Flag.Text("--deadline", "With --availability drain: stop remaining tasks after this time (default 1m, "
+                + "which spares jobs that may not be restarted)", "duration"),
             Flag.Switch(NodeDrain.MoveVolumes, "With --availability drain: move the node's volumes too"),
             Flag.Text("--role", "Node role: worker or manager"),
             Flag.List("--label-add", "Add or replace a label, key=value"),

@@ -66,11 +66,6 @@ internal sealed class AbandonedData(Invocation cli, StackPlan plan, StackChanges
         foreach (var mount in Unmounted(change))
             yield return $"service {change.Name} no longer has a volume at {mount.Target}: the data in volume "
                 + $"{NameOf(mount)} is kept, but not mounted";
-        if (SingleHostAssumptions.KeepsDataByHostname(change.Current!.Spec)
-            && change.Desired.TaskTemplate!.ContainerSpec!.Hostname?.EndsWith(
-                ReplicaVolumes.Slot, StringComparison.Ordinal) == true)
-            yield return $"service {change.Name} gets a stable host name, so RabbitMQ starts once more without the "
-                + "data of its present one";
     }
 
     /// <summary>Excludes the volumes that the service gets from another one.</summary>

@@ -22,10 +22,6 @@ internal static class SingleHostAssumptions
             if (service.Spec.EndpointSpec?.Ports?.FirstOrDefault(IsFixedOnAddress) is { } port)
                 problems.Warning(service.Location, $"services.{service.Key}.ports", "each replica needs its own node, "
                     + $"because the port is published on {port.HostIp}: add nodes, or run one replica");
-        foreach (var service in services.Where(service => KeepsDataByHostname(service.Spec)))
-            problems.Warning(service.Location, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
-                + $"which changes with each task: add hostname: {service.Key}",
-                difference: $"{service.Spec.Name} gets a new host name with each task, and RabbitMQ then starts empty");
         if (services.FirstOrDefault(ResolvesNamesOnce) is { } proxy)
             foreach (var service in services.Where(service => service != proxy && HasUnstableHostname(service)))
                 problems.Warning(service.Location, $"services.{service.Key}.hostname", "this name gets a new address "
@@ -69,10 +65,4 @@ internal static class SingleHostAssumptions
     private static bool HaveSameConstraints(PlannedService first, PlannedService other) =>
         first.Spec.TaskTemplate!.Placement?.Constraints is [_, ..] constraints
         && constraints.ToHashSet().SetEquals(other.Spec.TaskTemplate!.Placement?.Constraints ?? []);
-
-    public static bool KeepsDataByHostname(ServiceSpecDto spec) =>
-        spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container
-        && ImageOf(spec) == "rabbitmq"
-        && !(container.Env ?? []).Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal)
-            && text.Contains('@', StringComparison.Ordinal));
 }

@@ -8,8 +8,6 @@ internal sealed record StackNaming(string Stack)
 {
     private const int MaxNameLength = 63;
     private const int MaxFileNameLength = 64;
-    private const int SlotDigits = 4;
-    private const int IdLength = 25;
 
     public string NameOf(string key) => $"{Stack}_{key}";
 
@@ -23,9 +21,8 @@ internal sealed record StackNaming(string Stack)
         if (spec.Mode is not ({ Replicated: not null } or { Global: not null })
             || spec.TaskTemplate!.Networks is null or [{ Target: "host" }])
             return null;
-        var (suffix, length) = spec.Mode.Global is null ? ("{{.Task.Slot}}", SlotDigits) : ("{{.Node.ID}}", IdLength);
-        var name = spec.Name!.Replace('_', '-').Replace('.', '-');
-        return $"{name[..Math.Min(name.Length, MaxNameLength - length - 1)]}-{suffix}";
+        var isGlobal = spec.Mode.Global is not null;
+        return Core.Model.StableHostnames.Format(spec.Name!, isGlobal, isGlobal ? "{{.Node.ID}}" : "{{.Task.Slot}}");
     }
 
     /// <summary>Two hyphens keep <c>a.b</c> apart from <c>a-b</c>.</summary>

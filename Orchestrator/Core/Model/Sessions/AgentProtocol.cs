@@ -203,6 +203,14 @@ public sealed record Assignment
     /// saved assignments.</summary>
     [Key(32)] public ImmutableArray<WriterClaim>? Claims { get; init; }
 
+    /// <summary>The host name if the task keeps data, which may depend on its image; empty for none.</summary>
+    [Key(33)] public string StableHostname { get; init; } = "";
+
+    [Key(34)] public StartGrace? StartGrace { get; init; }
+
+    /// <summary>What the task writes to an image's <c>VOLUME</c> stays with its replica.</summary>
+    [Key(35)] public bool KeepsImageVolumes { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

@@ -17,6 +17,9 @@ public sealed record TaskError
     /// <summary>The normalized host path that the runtime could not mount; otherwise empty.</summary>
     [Key(3)] public string HostPath { get; init; } = "";
 
+    /// <summary>The health check fails, and only the <see cref="StartGrace"/> keeps the container running.</summary>
+    [Key(4)] public bool IsInStartGrace { get; init; }
+
     public static TaskError Of(TaskErrorKind kind) => new() { Kind = kind };
 }
 

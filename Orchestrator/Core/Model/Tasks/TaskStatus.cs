@@ -173,4 +173,7 @@ public sealed record ContainerStatus
 
     /// <summary>null while it runs, and when the exit code cannot be known.</summary>
     [Key(2)] public int? ExitCode { get; init; }
+
+    /// <summary>The container has the <see cref="Assignment.StableHostname"/>.</summary>
+    [Key(3)] public bool HasStableHostname { get; init; }
 }

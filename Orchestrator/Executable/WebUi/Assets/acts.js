@@ -113,7 +113,10 @@ export const removeStack = stack => ({
 const Availabilities = {
     active: ['Activate', 'The node accepts new tasks again.'],
     pause: ['Pause', 'The node keeps its tasks, but accepts no new ones.'],
-    drain: ['Drain', 'The node accepts no new tasks, and its tasks move to other nodes.'],
+    drain: [
+        'Drain',
+        'The node accepts no new tasks, and its tasks move to other nodes. Jobs that may not restart finish first.',
+    ],
 };
 
 export const setAvailability = (node, availability) => ({

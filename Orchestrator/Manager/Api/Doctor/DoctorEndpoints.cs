@@ -4,6 +4,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Plugins;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
@@ -75,7 +76,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
             .. HeartbeatDiagnosis.Of(state.Cluster), .. NetworkDiagnosis.Of(state), .. VolumeDiagnosis.Of(state),
             .. PathDiagnosis.Of(state), .. LabelDiagnosis.Of(state),
             .. CaDiagnosis.OfRotation(state), .. await BackupDiagnosis.RunAsync(manager, state, ct),
-            .. await DomainDiagnosis.RunAsync(manager, state, state.Services.Values, ct),
+            .. await DomainDiagnosis.RunAsync(manager, state, state.Services.Values, ct), .. DrainDiagnosis.Of(state),
         ];
     }
 }

@@ -66,9 +66,12 @@ internal sealed class NodeEndpoints(ApiContext context)
         var spec = NodeMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
         var before = manager.State;
         await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
-        var running = before.TasksOn(Lookups.Node(before, http.RouteText("id")).Id).Values
+        var id = Lookups.Node(before, target.Name).Id;
+        var running = before.TasksOn(id).Values
             .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running });
-        await Respond.WarningsAsync(http, StrandedTasks.WarningsFor(manager.State, running));
+        var after = manager.State;
+        var jobs = after.Node(id) is { } node ? DrainDiagnosis.WarningsFor(after, node) : [];
+        await Respond.WarningsAsync(http, [.. StrandedTasks.WarningsFor(after, running), .. jobs]);
     }
 
     private async Task RemoveAsync(HttpContext http)

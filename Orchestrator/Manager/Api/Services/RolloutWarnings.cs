@@ -1,4 +1,5 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Core.Guesses;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -16,6 +17,11 @@ internal static class RolloutWarnings
             yield return update.StopsService
                 ? $"global service {name} has no eligible node, so all its tasks stop: {update.Reason}"
                 : $"global service {name} keeps its tasks, because {update.Reason}. {UnplaceableUpdate.StopAdvice}";
+        if (LosesQueuesWithEachTask(old.Spec))
+            yield return $"RabbitMQ finds its queues by its host name, which has changed with each task of {name}. "
+                + (next.Spec.Template.Container.Hostname.Length > 0
+                    ? "It starts once more without them"
+                    : "To keep the name from now on, set --hostname (hostname in a Compose file)");
         var defaults = DefaultsAdmission.Resolve(state, next.Spec);
         foreach (var warning in DefaultsMapper.LossWarnings(old.Spec, state.DefaultsOf(old), next.Spec, defaults))
             yield return warning;
@@ -24,4 +30,11 @@ internal static class RolloutWarnings
                 + "period on existing data. If the new version starts slowly, set --health-start-period "
                 + "(healthcheck.start_period in a Compose file)";
     }
+
+    /// <summary>A stored service gets no <see cref="StableHostnames">stable host name</see>.</summary>
+    private static bool LosesQueuesWithEachTask(ServiceSpec spec) =>
+        spec is { HasDataDefaults: false, Template.Container: { Hostname: "", Mounts.IsEmpty: false } container }
+        && DatabaseImages.NameOf(container.Image) == "rabbitmq"
+        && !container.Env.Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal)
+            && text.Contains('@', StringComparison.Ordinal));
 }

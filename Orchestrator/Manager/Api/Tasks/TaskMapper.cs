@@ -36,7 +36,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         Slot = IsNumberedJob(task) ? task.Slot - 1 : task.Slot,
         NodeId = (task.NodeId ?? task.PinnedNode)?.Value,
         JobIteration = task.Run == 0 ? null : new ObjectVersionDto { Index = task.Run },
-        Status = Status(task, _blocked.ReasonOf(task)),
+        Status = Status(task, DrainedJobs.ReasonToWait(state, task) ?? _blocked.ReasonOf(task)),
         DesiredState = Restarts.DesiredOf(state, task).Name(),
         NetworksAttachments = Wire.OrNull([.. Networks(task)]),
         GenericResources = Wire.ListOrNull(task.Allocation?.Generic ?? [], ResourceMapper.Generic),

@@ -119,6 +119,7 @@ internal sealed class RouteChanges
     private static bool HasSameEndpoint(ServiceTask before, ServiceTask after) =>
         before.NodeId == after.NodeId
         && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
+        && before.Status.Container?.HasStableHostname == after.Status.Container?.HasStableHostname
         && before.Status.Detected == after.Status.Detected // the listening ports that the node has found
         && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan());
 

@@ -19,6 +19,8 @@ internal static class TaskAliases
 
     private static string Hostname(ServiceTask task, ServiceSpec spec, Node node)
     {
+        if (task.Status.Container is { HasStableHostname: true })
+            return StableHostnames.Of(spec, task);
         var template = spec.Template.Container.Hostname;
         if (template.Length == 0 && !spec.Template.PodContainers().IsEmpty)
             return task.Id.Value; // the default host name of a pod

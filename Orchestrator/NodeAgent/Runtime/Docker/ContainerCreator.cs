@@ -51,6 +51,7 @@ internal sealed partial class ContainerCreator(
 
         await _volumes.RequireAsync(task, ct); // again, after the pull
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
+        await NewMountLabel.AddAsync(client, task, body, ct);
         var volumes = await _volumeSetup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
             task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
@@ -73,10 +74,7 @@ internal sealed partial class ContainerCreator(
         if (!task.Container.Mounts.Any(IsConditional))
             return task;
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
-        await _images.RefreshAsync(task, ct);
-        var name = await _images.FetchAsync(task, ct);
-        var image = await client.RequestAsync((docker, token) => docker.Images.InspectImageAsync(name, token), ct);
-        var declared = (image.Config?.Volumes?.Keys ?? []).Select(MountSources.Normalize).ToList();
+        var declared = (await ReadImageVolumesAsync(task, ct)).Select(MountSources.Normalize).ToList();
         var mounts = task.Container.Mounts.RemoveAll(
             mount => IsConditional(mount) && !declared.Exists(path => MountSources.IsWithin(mount.Target, path)));
         return task with
@@ -87,6 +85,19 @@ internal sealed partial class ContainerCreator(
 
         static bool IsConditional(Core.Model.Mount mount) =>
             mount.Volume?.Labels.ContainsKey(StackLabels.IfDeclared) == true;
+    }
+
+    /// <inheritdoc cref="IContainerRuntime.ReadImageVolumesAsync"/>
+    public async Task<ImmutableArray<string>> ReadImageVolumesAsync(RuntimeTask task, CancellationToken ct)
+    {
+        await _images.RefreshAsync(task, ct);
+        var image = PushedReference.IsPushed(task.Container.Image)
+            ? null
+            : await client.FindImageAsync(task.Container.Image, ct);
+        image ??= await client.FindImageAsync(await _images.FetchAsync(task, ct), ct);
+        return image is null
+            ? throw RuntimeException.Pending($"the image {task.Container.Image} was just removed")
+            : [.. image.Config?.Volumes?.Keys ?? []];
     }
 
     /// <summary>Pulls the image if needed before the creation, and resolves the user that depends on it.</summary>

@@ -25,6 +25,9 @@ public sealed class DockerRuntime(
     /// <summary>Extra time for starting and removing, which run hooks and wait for disks and cgroups.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(50);
 
+    /// <summary>A network file system that hangs must not keep an unhealthy task from being replaced.</summary>
+    private static readonly TimeSpan WalkTimeout = TimeSpan.FromSeconds(15);
+
     private readonly ContainerCreator _creator = new(client, cluster, time, log, images);
     private readonly PodCreator _pods = new(client);
     private readonly NetworkConnector _networkConnector = new(client);
@@ -67,6 +70,9 @@ public sealed class DockerRuntime(
             throw new RuntimeException(e.Failure, e.Message, e.InnerException) { Details = new() { HostPath = path } };
         }
     }
+
+    public Task<ImmutableArray<string>> ReadImageVolumesAsync(RuntimeTask task, CancellationToken ct) =>
+        _creator.ReadImageVolumesAsync(task, ct);
 
     public async Task RestartAsync(string containerId, CancellationToken ct)
     {
@@ -139,10 +145,22 @@ public sealed class DockerRuntime(
         return await _commands.RunAsync(containerId, command, timeout, ct);
     }
 
-    public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
-        await FindAsync(containerId, ct) is { } found && ObservationReader.Read(found, cluster) is { } container
-            ? container with { Volumes = _imageVolumes.Inspect(found, container) }
-            : null;
+    public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct)
+    {
+        if (await FindAsync(containerId, ct) is not { } found || ObservationReader.Read(found, cluster) is not { } read)
+            return null;
+        var container = read with { Volumes = _imageVolumes.Inspect(found, read) };
+        if (container.Health != ContainerHealth.Unhealthy)
+            return container;
+        try
+        {
+            return await Task.Run(() => NewMount.WithChanges(container), ct).WaitAsync(WalkTimeout, time, ct);
+        }
+        catch (TimeoutException)
+        {
+            return container;
+        }
+    }
 
     /// <summary>One list call, which the engine serves from memory even if a container is stuck.</summary>
     /// <remarks>Stopped containers are inspected for their exit code, and running ones once for their image volumes.

@@ -39,6 +39,8 @@ internal static class ObservationReader
                     .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
             Claim = ClaimOf(details),
+            NewMounts = NewMountLabel.Read(details),
+            Hostname = details.Config?.Hostname ?? "",
             Tty = details.Config?.Tty ?? false,
         };
     }

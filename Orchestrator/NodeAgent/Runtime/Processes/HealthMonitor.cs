@@ -22,7 +22,10 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
         var entry = _entries.GetOrAdd(observed.ContainerId, static _ => new WatchedContainer());
         entry.Start(token => new HealthProbe(plan, observed.Pid, time, line => entry.Output = line).RunAsync(
             observed.StartedAt ?? time.GetUtcNow(), health => Report(observed.ContainerId, entry, health), token));
-        return observed with { Health = entry.Health, HealthOutput = entry.Output };
+        var newMounts = plan.Sandbox.Mounts.Where(mount => plan.NewMounts.Contains(mount.Target))
+            .Select(mount => new NewMount(mount.Target, mount.Directory));
+        return NewMount.WithChanges(
+            observed with { Health = entry.Health, HealthOutput = entry.Output, NewMounts = [.. newMounts] });
     }
 
     internal ContainerHealth? StopChecks(string containerId)

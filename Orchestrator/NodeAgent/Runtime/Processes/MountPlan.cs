@@ -17,6 +17,8 @@ internal sealed record MountPlan(string Source, string Target)
     /// <summary>The id that the volume had when the task was prepared.</summary>
     internal string VolumeId { get; init; } = "";
 
+    internal string Directory => Path.Join(Source, Subpath);
+
     internal IEnumerable<string> ToFields() => [Source, Target, ReadOnly ? "ro" : "rw", Subpath, Volume, VolumeId];
 
     internal static ImmutableArray<MountPlan> Read(ImmutableArray<string> fields) => fields.IsEmpty ? [] :

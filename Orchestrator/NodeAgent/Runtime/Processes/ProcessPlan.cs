@@ -47,6 +47,9 @@ internal sealed record ProcessPlan
 
     internal HealthCheck Health { get; init; } = new();
 
+    /// <summary>The targets of the <see cref="NewMount"/>s.</summary>
+    internal ImmutableArray<string> NewMounts { get; init; } = [];
+
     internal SandboxPlan Sandbox { get; init; } = SandboxPlan.Host;
 
     internal void Save(string path)
@@ -75,6 +78,7 @@ internal sealed record ProcessPlan
         file.Add("startperiod", Health.StartPeriod.Ticks);
         file.Add("startinterval", Health.StartInterval.Ticks);
         file.Add("retries", Health.Retries);
+        file.AddAll("newmount", NewMounts);
         Sandbox.AddTo(file);
         file.Save(path);
     }
@@ -117,6 +121,7 @@ internal sealed record ProcessPlan
                 StartInterval = new TimeSpan(file.Number("startinterval")),
                 Retries = (int)file.Number("retries"),
             },
+            NewMounts = file.All("newmount"),
             Sandbox = SandboxPlan.Read(file),
         };
     }

@@ -253,7 +253,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         if (!sandbox.Hosts.IsEmpty)
             WriteHosts(directory, sandbox);
         _mounts.Create(task, sandbox.Mounts, account, IsInUse);
-        plan.Save(directory.SpecFile);
+        var empty = sandbox.Mounts.Where(mount => !mount.ReadOnly && NewMount.IsEmpty(mount.Directory));
+        (plan with { NewMounts = [.. empty.Select(mount => mount.Target)] }).Save(directory.SpecFile);
     }
 
     private VolumeInventory? Inventory() =>
