@@ -31,5 +31,6 @@ internal sealed class BackupSubject(StateSnapshot state, string ns, string name)
     public IEnumerable<BackupRun> Runs => Catalog.Runs.SelectMany(runs => runs).Where(Includes)
         .OrderBy(run => run.Meta.CreatedAt);
 
-    private bool Includes(BackupRun run) => run.Volume == RunVolume || SlotTemplates.Matches(name, run.Volume);
+    private bool Includes(BackupRun run) => run.Volume == RunVolume || SlotTemplates.Matches(name, run.Volume)
+        || Catalog.PolicyOf(ns, run.Volume)?.Volume == name; // a kept image volume has the policy of a named one
 }
