@@ -71,6 +71,28 @@ internal sealed class BoundPathTests
         Assert.That(Cluster.State.Service(_shop.IdOf("db"))!.Spec.Template.Container.Mounts[0].Source, Is.EqualTo("/srv/shop/pg"));
     }
 
+    [TestCase("/srv/shop/live/pg", "/srv/shop/live/pg"), TestCase("./pg", "/srv/shop/pg")]
+    public async Task A_path_that_loses_a_folder_in_another_checkout_is_refused_and_each_way_forward_works(string path, string expected)
+    {
+        await _shop.DeployAsync("db: volumes: ['./live/pg:/data']");
+        _shop.Folder = "/home/bob/shop";
+        var refused = await _shop.RunAsync(
+            "stack deploy -d --resolve-image never shop", "services: {db: {image: app, network_mode: host, volumes: ['./pg:/data']}}");
+        Assert.That(refused.Error, Does.Contain("./pg was ./live/pg").And.Contain("write /srv/shop/live/pg in place of ./pg"));
+        if (path == "./pg")
+            await _shop.SucceedAsync(refused.Error.Split("again: swarmnet ")[1].Trim());
+        await _shop.DeployAsync($"db: volumes: ['{path}:/data']");
+        Assert.That((Cluster.State.Service(_shop.IdOf("db"))!.Spec.Template.Container.Mounts[0].Source, _shop.NodesOf("db")), Is.EqualTo((expected, "b")));
+    }
+
+    [Test]
+    public async Task A_path_keeps_its_folder_if_the_Compose_file_has_moved_in_another_checkout()
+    {
+        await _shop.DeployAsync("db: volumes: ['./live/pg:/data']");
+        _shop.Folder = "/home/bob/shop/live";
+        Assert.That(await _shop.DeployAsync(Database), Does.Contain("./pg stays at /srv/shop/live/pg"));
+    }
+
     [Test]
     public async Task Later_services_join_the_path_that_they_share()
     {

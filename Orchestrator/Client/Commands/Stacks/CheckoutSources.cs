@@ -10,9 +10,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <remarks>A path's name is the relative form, and its source is the absolute form.</remarks>
 internal static class CheckoutSources
 {
-    /// <exception cref="CliException">a path that services write to has data in both checkouts</exception>
+    /// <exception cref="CliException">it is unclear which of two folders a service must write to</exception>
     public static async Task<StackPlan> KeepOldSourcesAsync(
-        Invocation cli, StackPlan plan, List<BoundPathDto> oldPaths, CancellationToken ct)
+        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> oldPaths, CancellationToken ct)
     {
         var (copies, written) = (new FolderCopies(cli, plan.Folder), WrittenPaths(plan, oldPaths));
         List<string> warnings = [];
@@ -33,6 +33,11 @@ internal static class CheckoutSources
                     warnings.Add($"{name} is now {newSource}. The data in {oldSource} is not copied.");
                 continue;
             }
+            if (old.Writable && old.Name == name && deployed.ContradictingPath(old, newSource) is { } recorded)
+                throw new CliException(
+                    ExitCode.Conflict, $"{name} was {recorded}, and may or may not be the same folder", null,
+                    $"To keep the data, write {oldSource} in place of {name}.\nTo start without it, run this, and "
+                        + $"deploy again: swarmnet service rm {string.Join(' ', UsersOf(oldSource))}");
             var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
             warnings.Add($"{name} stays at {oldSource} on {node}. To use {newSource} instead, move the data there and "
                 + "deploy on that node.");
@@ -53,6 +58,10 @@ internal static class CheckoutSources
         copies.RequireNoConflict();
         warnings.ForEach(warning => cli.Error.WriteLine($"Warning: {warning}"));
         return plan;
+
+        IEnumerable<string> UsersOf(string source) =>
+            oldPaths.Where(path => path.Source == source).Select(path => path.Service).Where(deployed.HasService)
+                .Distinct();
     }
 
     /// <summary>Whether this host's checkout can replace the old one. After <c>mv /srv/shop /opt/shop</c> the old

@@ -29,7 +29,7 @@ internal static class StackPaths
         resolver.Notes.ForEach(cli.Error.WriteLine);
         plan = await ConvertToUploadsAsync(cli, resolved, deployed, deployedBinds, ct);
         VolumeKey.RequireApplied(plan);
-        var final = await CheckoutSources.KeepOldSourcesAsync(cli, plan, deployedBinds, ct);
+        var final = await CheckoutSources.KeepOldSourcesAsync(cli, plan, deployed, deployedBinds, ct);
         return final with { PathTable = PathTableUpdate.After(resolved, plan.ProjectPaths.Keys, final, deployed) };
     }
 

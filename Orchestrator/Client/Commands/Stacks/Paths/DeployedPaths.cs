@@ -145,6 +145,14 @@ internal sealed class DeployedPaths(
             };
     }
 
+    /// <summary>A match by suffix is a guess. It contradicts the path table if <c>./live/data</c> has become
+    /// <c>./data</c>, but the Compose file is not in a folder <c>live</c>.</summary>
+    /// <param name="matched">one of the <see cref="BindMounts"/></param>
+    /// <returns>the recorded path; null unless it contradicts the planned source</returns>
+    public string? ContradictingPath(BoundPathDto matched, string plannedSource) => RecordedBinds
+        .FirstOrDefault(entry => entry.Source == matched.Source && entry.Path != matched.Name
+            && !StackPaths.Normalize(plannedSource).EndsWith(SuffixOf(entry.Path), StringComparison.Ordinal))?.Path;
+
     private string? RecordedNameOf(string source, string folder) => RecordedBinds
         .FirstOrDefault(entry => entry.Source == source.TrimEnd('/') && PathSpelling.IsValidIn(folder, entry))?.Path;
 
