@@ -86,6 +86,15 @@ public sealed class ReportedDatabaseTests
         Assert.That(State.Tasks.Values.Count(VolumeMounts.HasRun), Is.EqualTo(1));
     }
 
+    [TestCase("", true), TestCase($"-e PGDATA={Directory}/two", false)]
+    public async Task A_second_service_with_the_image_of_a_server_is_refused_at_once(string flags, bool isRefused)
+    {
+        await CreateAsync("db", $"{Data} shop/db");
+        var outcome = await _shop.RunAsync($"service create -d --no-resolve-image --name two {flags} {Data} shop/db");
+        Assert.That(outcome.ExitCode, Is.EqualTo(isRefused ? ExitCode.Conflict : ExitCode.Ok), outcome.Error);
+        Assert.That(Writers, Has.Length.EqualTo(isRefused ? 1 : 2));
+    }
+
     [Test]
     public async Task A_server_waits_for_the_report_of_a_task_that_may_start_already()
     {

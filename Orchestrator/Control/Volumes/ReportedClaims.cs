@@ -16,10 +16,22 @@ public static class ReportedClaims
     internal static WriterClaim? Of(StateSnapshot state, ServiceTask task) => task.Status.Claim
         ?? Array.Find(ReportersOf(state, task.ServiceId), other => other.Revision == task.Revision)?.Status.Claim;
 
-    /// <summary>The claim that tasks of the spec are expected to report. The spec need not be stored yet.</summary>
-    internal static WriterClaim? Of(StateSnapshot state, ServiceId service, ServiceSpec spec) =>
-        Array.Find(ReportersOf(state, service), task =>
-            CopiedClaims.RunSameProgram(state.SpecOf(task).Template.Container, spec.Template.Container))?.Status.Claim;
+    /// <summary>The claim that tasks of the spec are expected to report. For a service that is not stored yet, another
+    /// one with the same image may show it.</summary>
+    internal static WriterClaim? Of(StateSnapshot state, ServiceId service, ServiceSpec spec)
+    {
+        var container = spec.Template.Container;
+        var reporters = state.Service(service) is not null
+            ? ReportersOf(state, service)
+            : state.In(spec.Namespace).Services.Values.Where(other => other.Spec.Template.Container is var used
+                    && used.Image == container.Image && DirectoriesOf(used).SequenceEqual(DirectoriesOf(container)))
+                .SelectMany(other => ReportersOf(state, other.Id));
+        return reporters.FirstOrDefault(
+            task => CopiedClaims.RunSameProgram(state.SpecOf(task).Template.Container, container))?.Status.Claim;
+
+        static IEnumerable<string> DirectoriesOf(ContainerSpec container) =>
+            container.Env.Where(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+    }
 
     public static ResolvedDefaults AddTo(ResolvedDefaults defaults, ServiceSpec spec, WriterClaim? reported)
     {
