@@ -112,6 +112,7 @@ internal sealed class ReleasedDataTests(string commit, int minor)
         Assert.That(token, Is.EqualTo((await ReadAsync("worker-token")).Trim()));
         await Eventually.Get("the network that a new cluster has", () => _daemon.Api.ReadAsync("/networks"),
             networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
+        Assert.That((await _daemon.Api.ReadAsync("/swarm"))["Spec"]!["Labels"]?["swarmnet.volume-failover"], Is.Null);
         if (HasFacts)
             await CheckFactsAsync();
         if (minor >= 5)

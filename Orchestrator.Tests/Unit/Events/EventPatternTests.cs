@@ -21,7 +21,7 @@ public sealed class EventPatternTests
         Assert.That(EventPattern.ProblemOf(pattern), Is.Null);
     }
 
-    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of node, network, secret, config, service, volume, task, namespace, certificate, "
+    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of cluster, node, network, secret, config, service, volume, task, namespace, certificate, "
         + "service-name, volume-move, backup-policy, backup, plugin, problem. Did you mean task?")]
     [TestCase("service.failed", "'service.failed': unknown action 'failed': expected one of create, update, remove, scale, scale-status")]
     [TestCase("task.faild", "'task.faild': unknown action 'faild': expected one of running, complete, shutdown, failed, rejected, "

@@ -69,6 +69,8 @@ public sealed class StoredKindTests
     {
         var store = new StateStore();
         var value = (IStoreObject)new SampleValue().Make(type);
+        if (value is Cluster cluster) // its only event
+            value = cluster with { Spec = cluster.Spec with { Labels = StringMap.Empty.Add("swarmnet.volume-failover", "true") } };
         if (value is not ServiceTask task)
             return (store, value);
         Apply(store, Change.Create(SampleValue.Of<ServiceRevision>() with { ServiceId = task.ServiceId, Number = task.Revision }));

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -8,6 +7,8 @@ public sealed class AbsolutePathTests
 {
     private const string Database = "db: volumes: [/srv/db:/data]";
     private const string Web = "web: volumes: [/srv/db:/data], deploy: {replicas: 2}";
+    private const string Create = "service create -d --no-resolve-image --name shop_db";
+    private const string Bind = "--mount type=bind,src=/srv/db,dst=/data";
     private const string WayOut = "swarmnet.volume-failover";
 
     private CommandCluster _shop = null!;
@@ -21,13 +22,10 @@ public sealed class AbsolutePathTests
     public async Task StartAsync()
     {
         _shop = await CommandCluster.StartAsync();
-        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
+        _shop.ReportPaths(node => new PathReport
         {
-            Streams = new ScriptedNodes((node, _, stream) => ScriptedNodes.SendAsync(stream, new PathReport
-            {
-                HasAll = node.Value == _nodeWithContent, HasMissing = node.Value == _nodeWithoutPath, OnLocalDisk = !_isShared,
-            })),
-        };
+            HasAll = node.Value == _nodeWithContent, HasMissing = node.Value == _nodeWithoutPath, OnLocalDisk = !_isShared,
+        });
     }
 
     [TearDown]
@@ -126,7 +124,7 @@ public sealed class AbsolutePathTests
     [TestCase("a", Web)]
     [TestCase("", Web, Database)]
     [TestCase("", "web: volumes: [/srv/db:/data]")]
-    [TestCase("", "web: volumes: [/srv/db:/data], deploy: {replicas: 2, placement: {constraints: [node.id==c]}}")]
+    [TestCase("", "web: volumes: [/srv/db:/data], deploy: {replicas: 2, placement: {constraints: [node.id!=b]}}, user: ann", Database)]
     [TestCase("", "web: volumes: [/srv/shop/logs:/data], deploy: {replicas: 2}")]
     [TestCase("", "web: volumes: [/srv/db:/data, ./logs:/logs], deploy: {replicas: 2}")]
     public async Task Other_writers_are_bound_and_the_command_names_the_label(string without, params string[] services)
@@ -190,10 +188,111 @@ public sealed class AbsolutePathTests
     }
 
     [Test]
-    public async Task An_existing_service_keeps_its_placement()
+    public async Task A_stored_service_keeps_its_placement()
     {
-        await _shop.DeployAsync("db: user: ann");
-        Assert.That(await _shop.DeployAsync(Database, "cache: volumes: [/srv/db:/data]"), Does.Contain("shop_db is not bound to a node by /srv/db"));
+        _shop.Cluster.Plane.AddService("shop_db", 1);
+        Assert.That(await _shop.SucceedAsync("service update -d --mount-add type=bind,src=/srv/db,dst=/data shop_db"), Does.Contain("/srv/db is not bound to a node"));
         Assert.That(Pin, Is.Null);
+    }
+
+    [Test]
+    public async Task A_service_of_any_client_waits_for_the_node_of_its_path([Values("cli", "docker", "update")] string client, [Values("c", "")] string content)
+    {
+        _nodeWithContent = content;
+        var output = client == "docker" ? await PostAsync("db") : await _shop.SucceedAsync($"{Create} {(client == "cli" ? Bind : "")} app");
+        if (client == "update")
+            output = await _shop.SucceedAsync("service update -d --mount-add type=bind,src=/srv/db,dst=/data shop_db");
+        _shop.Cluster.Run();
+        var home = _shop.NodesOf("db");
+        Assert.That(output, Does.Contain("shop_db writes to /srv/db").And.Contain(WayOut));
+        Assert.That(home, Has.Length.EqualTo(1).And.Contain(content));
+        Assert.That(await _shop.SucceedAsync($"node drain -d {home}"), Does.Contain("will wait"));
+        Assert.That(_shop.NodesOf("db"), Is.Empty);
+    }
+
+    [TestCase(Bind, true), TestCase($"{Bind} --label swarmnet.semantics=swarm", false), TestCase($"{Bind} --volume-failover", false)]
+    [TestCase($"{Bind},ro", false), TestCase("--mount type=bind,src=/var/log,dst=/logs --mount type=bind,src=/dev/fuse,dst=/fuse", false)]
+    public async Task A_service_without_local_data_fails_over_without_a_warning(string flags, bool isShared)
+    {
+        (_isShared, _nodeWithContent) = (isShared, "");
+        Assert.That(await _shop.SucceedAsync($"{Create} {flags} app"), Is.Empty);
+        Assert.That(await _shop.SucceedAsync($"node drain -d {_shop.NodesOf("db")}"), Does.Not.Contain("/srv/db"));
+        Assert.That(_shop.NodesOf("db"), Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_path_is_bound_if_no_node_responds()
+    {
+        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with { Streams = new UnreachableNodes() };
+        await _shop.SucceedAsync($"{Create} {Bind} app");
+        Assert.That(Pin, Has.Property("IsConfirmed").True);
+    }
+
+    [Test]
+    public async Task The_label_for_Swarm_mode_releases_the_path_until_it_is_removed()
+    {
+        await _shop.SucceedAsync($"{Create} {Bind} app");
+        await _shop.SucceedAsync("service update -d --label-add swarmnet.semantics=swarm shop_db");
+        _shop.Cluster.Set(Availability.Drain, "c");
+        var home = _shop.NodesOf("db");
+        await _shop.SucceedAsync("service update -d --label-rm swarmnet.semantics shop_db");
+        Assert.That(home, Is.AnyOf("a", "b").And.EqualTo(Pin?.Hostname));
+    }
+
+    [Test]
+    public async Task The_services_of_a_stack_get_one_node_in_any_order([Values] bool isReaderFirst)
+    {
+        _nodeWithContent = "";
+        string[] names = isReaderFirst ? ["reader", "db"] : ["db", "reader"];
+        foreach (var name in names)
+        {
+            await PostAsync(name, isReadOnly: name == "reader", constraint: name == "reader" ? "node.id==b" : "node.id!=d");
+            _shop.Cluster.Plane.Settle();
+        }
+        _shop.Cluster.Run();
+        Assert.That(_shop.NodesOf("db", "reader"), Is.EqualTo("bb"));
+    }
+
+    [Test]
+    public async Task A_path_without_content_goes_to_a_node_that_can_take_the_task([Values("a", "b", "c")] string free)
+    {
+        _nodeWithContent = "";
+        const string Port = "--publish mode=host,target=80,published=80";
+        await _shop.SucceedAsync($"service create -d --no-resolve-image --name web --mode global --constraint node.id!={free} {Port} app");
+        _shop.Cluster.Plane.AddService("load", 3, spec => VolumeCluster.Only(spec, free));
+        _shop.Cluster.Run();
+        _shop.RunsTasks = false;
+        await _shop.SucceedAsync($"{Create} {Bind} {Port} app");
+        _shop.Cluster.Plane.Settle();
+        await _shop.SucceedAsync($"service create -d --no-resolve-image --name shop_reader {Bind},ro app");
+        _shop.Cluster.Run();
+        Assert.That((_shop.NodesOf("db"), _shop.NodesOf("reader")), Is.EqualTo((free, free)));
+    }
+
+    [Test]
+    public async Task A_new_service_waits_for_the_drained_node_that_has_its_data()
+    {
+        _shop.Cluster.Set(Availability.Drain, "c");
+        Assert.That(await _shop.SucceedAsync($"{Create} {Bind} app"), Does.Contain("stays on node c"));
+        Assert.That(_shop.Cluster.ReasonOf(_shop.IdOf("db")), Does.StartWith("path /srv/db is on node c, which is drained"));
+    }
+
+    [Test]
+    public async Task A_removed_service_returns_to_its_path_although_it_gains_a_project_path()
+    {
+        await _shop.DeployAsync(Database);
+        _shop.Cluster.Remove(_shop.IdOf("db"));
+        await _shop.DeployAsync("db: volumes: [/srv/db:/data, ./logs:/logs]");
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
+    }
+
+    /// <summary>As <c>docker stack deploy</c> creates each service.</summary>
+    private async Task<string> PostAsync(string name, bool isReadOnly = false, string constraint = "node.id!=d")
+    {
+        _shop.Host.Client.DefaultRequestHeaders.UserAgent.ParseAdd("Docker-Client/28.0.0");
+        return (await _shop.Host.PostAsync("/services/create", $$"""
+            {"Name":"shop_{{name}}","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"Placement":{"Constraints":["{{constraint}}"]},
+             "ContainerSpec":{"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/db","Target":"/d","ReadOnly":{{(isReadOnly ? "true" : "false")}} }]} } }
+            """)).Body;
     }
 }

@@ -45,6 +45,7 @@ internal sealed class BoundPathTests
     public async Task Paths_that_every_node_has_are_not_bound(string source, string deploy, bool isShared)
     {
         _shop.IsFolderShared = isShared;
+        _shop.ReportPaths(_ => new PathReport { OnLocalDisk = !isShared });
         await _shop.DeployAsync($"db: volumes: ['{source}:/data'], deploy: {{{deploy}}}");
         Assert.That(_shop.NodesOf("db"), Is.EquivalentTo("abc"));
     }

@@ -3,6 +3,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -44,6 +45,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     {
         var host = await ApiHost.StartManagerAsync();
         var commands = new CommandCluster(host, cluster);
+        cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         var abilities = Enum.GetValues<AgentCapabilities>().Aggregate((all, one) => all | one);
         foreach (var (index, name) in commands.Cluster.State.Nodes.Keys.Index())
             commands.Cluster.Plane.ChangeNode(name, node => node with
@@ -95,6 +97,12 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
             cluster.Run();
         return outcome;
     }
+
+    /// <summary>Until this is called, no node responds to a search for a host path.</summary>
+    public void ReportPaths(Func<NodeId, PathReport> reportOf) => host.Context.Manager = host.Context.Manager! with
+    {
+        Streams = new ScriptedNodes((node, _, stream) => ScriptedNodes.SendAsync(stream, reportOf(node))),
+    };
 
     public ServiceId IdOf(string name) => cluster.State.Services.Values.Single(one => one.Spec.Name == $"shop_{name}").Id;
 

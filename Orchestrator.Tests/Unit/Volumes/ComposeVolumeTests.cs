@@ -83,7 +83,7 @@ public sealed class ComposeVolumeTests
         Assert.That(await DeployAsync("image: app"), Does.Contain("the data in volume shop_app.store-N is kept"));
     }
 
-    [TestCase(Key, 1), TestCase("", 3)]
+    [TestCase(Key, 1), TestCase("", 1), TestCase(Swarm, 3)]
     public async Task Replicas_that_share_a_volume_see_one_copy(string key, int copies)
     {
         await DeployAsync(Shared, key);
@@ -93,7 +93,7 @@ public sealed class ComposeVolumeTests
     [Test]
     public async Task Replicas_keep_their_separate_copies_when_the_key_is_added()
     {
-        await DeployAsync(Shared, "");
+        await DeployAsync(Shared, Swarm);
         Assert.That(await DeployAsync(Shared), Does.Contain("keep their separate copies of volume shop_data on a, b, c"));
         Assert.That(_commands.NodesOf("app").Order(), Is.EqualTo("abc"));
     }
@@ -159,7 +159,7 @@ public sealed class ComposeVolumeTests
     public async Task A_file_without_the_key_gets_one_line_in_place_of_the_warnings(string key, int lines)
     {
         var output = await DeployAsync(
-            "image: app, restart: 'no', healthcheck: {test: 'true'}, volumes: [/cache, 'data:/data'], deploy: {replicas: 2}", key);
+            "image: app, restart: 'no', healthcheck: {test: 'true'}, volumes: [/cache, 'data:/data'], deploy: {replicas: 2, placement: {max_replicas_per_node: 1} }", key);
         Assert.That(output.Split('\n', StringSplitOptions.RemoveEmptyEntries), Has.Length.EqualTo(lines));
         Assert.That(output, Does.Contain("/cache").And.Contain("shop_data").And.Contain("unhealthy"));
         Assert.That(output.Contains(Key, StringComparison.Ordinal), Is.EqualTo(key.Length == 0));

@@ -76,7 +76,7 @@ internal sealed class DataWarningTests
     [TestCase("/srv/shop/pg", true, false)]
     [TestCase("/var/run/docker.sock", false, false)]
     [TestCase("/var/log", false, false)]
-    public async Task A_Docker_client_is_warned_about_a_data_folder_without_a_home(string source, bool isReadOnly, bool warns)
+    public async Task A_Docker_client_is_warned_about_the_unbound_folder_of_a_stored_service(string source, bool isReadOnly, bool warns)
     {
         await using var shop = await CommandCluster.StartAsync();
         shop.Host.Client.DefaultRequestHeaders.UserAgent.ParseAdd("Docker-Client/28.0.0");
@@ -84,7 +84,8 @@ internal sealed class DataWarningTests
             {"Name":"shop_db","TaskTemplate":{"ContainerSpec":{"Image":"app","Mounts":[
               {"Type":"bind","Source":"{{source}}","Target":"/d","ReadOnly":{{(isReadOnly ? "true" : "false")}} }]} } }
             """;
-        Assert.That((await shop.Host.PostAsync("/services/create", spec)).Body.Contains("volume reset --node"), Is.EqualTo(warns));
+        shop.Cluster.Create("shop_db", new() { Type = MountType.Bind, Source = source, Target = "/d", ReadOnly = isReadOnly });
+        Assert.That((await UpdateAsync()).Contains("volume reset --node"), Is.EqualTo(warns));
         if (!warns)
             return;
         shop.Cluster.Run();
@@ -102,7 +103,7 @@ internal sealed class DataWarningTests
     {
         await using var shop = await CommandCluster.StartAsync();
         await shop.SucceedAsync("namespace create blue");
-        await shop.SucceedAsync($"{Create} --namespace blue --mount type=bind,src=/srv/pg,dst=/d app");
+        shop.Cluster.Create("shop_db", new() { Type = MountType.Bind, Source = "/srv/pg", Target = "/d" }, change: spec => spec with { Namespace = "blue" });
         var home = shop.NodesOf("db");
         var warning = await shop.SucceedAsync($"node drain -d {home}");
         Assert.That(warning, Does.Contain("/srv/pg"));

@@ -13,6 +13,7 @@ internal sealed class LocalDataTests
     public async Task A_mount_has_one_kind_for_all_decisions(string mount, LocalDataKind expected)
     {
         await using var shop = await CommandCluster.StartAsync();
+        shop.ReportPaths(_ => new PathReport { OnLocalDisk = false });
         await shop.DeployAsync($"web: volumes: [{mount}]");
         var (state, task) = (shop.Cluster.State, shop.Cluster.Plane.Running(shop.IdOf("web")).Single());
         Assert.That(LocalData.KindOf(state, task), Is.EqualTo(expected));

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Volumes;
 
 internal static class OlderState
 {
-    public const int OfVersion02 = 9, OfVersion03 = 16;
+    public const int OfVersion02 = 9, OfVersion03 = 16, OfVersion06 = 19;
 
     /// <summary>The migration that the state would get if it had been stored in this format.</summary>
     public static Transaction MigrationFrom(int format, StateSnapshot state, DateTimeOffset now)

@@ -6,16 +6,19 @@ namespace Orchestrator.Tests.Unit.Volumes;
 
 public sealed class VolumeFailoverTests
 {
+    private static readonly DateTimeOffset Before03 = new(2026, 12, 25, 0, 0, 0, TimeSpan.Zero), After03 = Before03.AddDays(7);
+
     private VolumeCluster _cluster = null!;
 
     [SetUp]
     public void Begin() => _cluster = new();
 
     [Test]
-    public void An_upgraded_cluster_adopts_volumes_and_fails_over_with_a_warning()
+    public void A_cluster_with_failover_starts_a_task_elsewhere_with_a_warning()
     {
         var db = _cluster.CreateOnA("db", Named("data"));
         _cluster.Upgrade();
+        EnableFailover();
         _cluster.Update(db);
         Assert.That(_cluster.Copies, Is.EqualTo(["data a"]));
         Assert.That(VolumeDiagnosis.Of(_cluster.State).First().Fix, Is.EqualTo("swarmnet update --volume-failover=false"));
@@ -28,23 +31,43 @@ public sealed class VolumeFailoverTests
     }
 
     [Test]
-    public void One_setting_ends_the_failover_of_an_upgraded_cluster()
+    public void A_cluster_of_version_02_waits_for_its_data_after_the_upgrade()
     {
         var db = _cluster.CreateOnA("db", Named("data"));
+        var cache = _cluster.CreateOnA("cache", Named("temp"), OptedOut);
         _cluster.Upgrade();
-        _cluster.Plane.ChangeCluster(cluster => cluster with
-        {
-            Spec = cluster.Spec with { Labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "false") },
-        });
         _cluster.Set(NodeState.Down, "a");
         Assert.That(_cluster.NodesOf(db), Is.Empty);
+        Assert.That(_cluster.NodesOf(cache), Is.AnyOf("b", "c"));
+    }
+
+    [TestCase(OlderState.OfVersion03, false, false, true), TestCase(OlderState.OfVersion06, true, false, true)]
+    [TestCase(OlderState.OfVersion06, false, true, true), TestCase(OlderState.OfVersion06, false, false, false)]
+    public void An_upgrade_ends_a_failover_that_an_earlier_one_may_have_enabled(int format, bool hasCutoff, bool isOld, bool waits)
+    {
+        var db = _cluster.CreateOnA("db", Named("data"));
+        var task = _cluster.Plane.Running(db).Single().Id;
+        EnableFailover();
+        _cluster.Plane.ChangeCluster(cluster => cluster with
+        {
+            Meta = cluster.Meta with { CreatedAt = isOld ? Before03 : After03 }, HostAccessIgnoredUntil = hasCutoff ? After03 : null,
+        });
+
+        Assert.That(_cluster.Plane.Propose(OlderState.MigrationFrom(format, _cluster.State, _cluster.Plane.Now)).Rejection, Is.Null);
+        _cluster.Run();
+
+        Assert.That(_cluster.Plane.Running(db).Single().Id, Is.EqualTo(task));
+        Assert.That(_cluster.State.Events.ToSerialized().Events.Select(one => one.Attributes.GetValueOrDefault("volume-failover.new")).OfType<string>(),
+            waits ? Is.EqualTo(["false"]) : Is.Empty);
+        _cluster.Set(NodeState.Down, "a");
+        Assert.That(_cluster.NodesOf(db), waits ? Is.Empty : Is.AnyOf("b", "c"));
     }
 
     [Test]
     public void Adoption_takes_the_newest_copy_and_lists_older_ones_as_stale()
     {
         var db = _cluster.CreateOnA("db", Named("data"));
-        _cluster.Upgrade(); // enables the failover
+        EnableFailover();
         _cluster.Set(Availability.Drain, "b", "a");
         _cluster.Upgrade();
         Assert.That(_cluster.State.Volumes.Values.Select(copy => copy.StoredGeneration), Is.All.Zero);
@@ -94,4 +117,9 @@ public sealed class VolumeFailoverTests
         Assert.That(_cluster.NodesOf(cache), Is.EquivalentTo("abc"));
         Assert.That(_cluster.AssignmentOf(_cluster.Plane.Running(cache)[0]).RequiredVolumes, Is.Empty);
     }
+
+    private void EnableFailover() => _cluster.Plane.ChangeCluster(cluster => cluster with
+    {
+        Spec = cluster.Spec with { Labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "true") },
+    });
 }

@@ -256,6 +256,17 @@ public sealed class VolumeMoveTests
     }
 
     [Test]
+    public void A_drain_moves_replicas_with_the_copy_that_they_share()
+    {
+        var web = Cluster.Create("web", Named("data"), replicas: 3, spec => spec with { HasDataDefaults = true });
+        var home = Cluster.NodesOf(web)[..1];
+        _moves.Drain(home);
+        _moves.Run();
+        Assert.That(Cluster.NodesOf(web), Does.Match(@"^(.)\1\1$").And.Not.Contain(home));
+        Assert.That(Cluster.Copies, Is.EquivalentTo([$"data {home} stale", $"data {Cluster.NodesOf(web)[0]}"]));
+    }
+
+    [Test]
     public void A_new_drain_with_the_same_request_tries_again()
     {
         var db = Cluster.CreateOnA("db", Named("data"));

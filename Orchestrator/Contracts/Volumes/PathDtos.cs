@@ -10,14 +10,6 @@ public sealed record PathBindRequestDto
     /// <summary>Sources given relative to the project folder: maps each absolute path to the relative one.</summary>
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
-    /// <summary>Maps each source that was given as an absolute path to the host names of the nodes where it has
-    /// content. These sources pin only new services, as an existing service may have data on several nodes.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
-
-    /// <summary>Maps absolute paths to the IDs of the nodes where they exist. A new service with several replicas is
-    /// not pinned by an unpinned path that exists on all its eligible nodes.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>>? ExistingPaths { get; set; }
-
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
     public bool Local { get; set; }
 

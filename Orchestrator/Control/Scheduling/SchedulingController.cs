@@ -134,7 +134,9 @@ public sealed class SchedulingController : IController
         var volumes = batch.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
             .GroupBy(volume => volume.Key, (_, versions) => versions.MaxBy(volume => volume.Slots.Length)!)
             .Select(VolumeChangeSet.ChangeOf);
-        return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
+        var pins = batch.Where(placed => !placed.Pins.IsEmpty).SelectMany(placed => placed.Pins)
+            .DistinctBy(record => record.Key).Select(Change.Update);
+        return new Transaction { Changes = [.. nodes, .. volumes, .. pins, .. tasks] };
     }
 
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>

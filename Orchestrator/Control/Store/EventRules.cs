@@ -20,6 +20,8 @@ internal static class EventRules
         Actions = [.. LifecycleActions, .. AutoscaleEvents.Actions],
     };
 
+    public static EventRule Clusters { get; } = new(["update"], EmitCluster);
+
     public static EventRule Nodes { get; } = Lifecycle<Node>(node => node.Description.Hostname, NodeAttributes);
 
     public static EventRule Volumes { get; } = new([.. LifecycleActions, "warning"], EmitVolume);
@@ -50,6 +52,18 @@ internal static class EventRules
 
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
         StringMap.Empty.Add("name", leader.Description.Hostname).AddChange("leader", "false", "true"));
+
+    /// <summary>Only volume failover has an event, because an upgrade may turn it off.</summary>
+    private static void EmitCluster(EventBatch batch, Change change)
+    {
+        var (old, next) = (FailoverIn(batch.Before), FailoverIn(batch.After));
+        var attributes = StringMap.Empty.AddChange("volume-failover", old, next);
+        if (!attributes.IsEmpty)
+            batch.Add(Table.Clusters, "update", change.Key, attributes.Add("name", Cluster.DefaultName));
+
+        static string FailoverIn(StateSnapshot state) =>
+            ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels) ? "true" : "false";
+    }
 
     /// <summary>The transient states before Running have no events. A restart in place counts as a failure.</summary>
     private static void EmitTask(EventBatch batch, Change change)

@@ -12,8 +12,9 @@ internal static class StoreEvents
         if (before.Format < Formats.Events && after.Format >= Formats.Events && before.Cluster is not null)
             return EventLog.After(after.Index, at);
         var batch = new EventBatch(before, after, at);
+        var hasClusterEvents = after.Format >= Formats.DataDefaults;
         foreach (var change in LastChangePerObject(transaction))
-            if (change.Kind != ChangeKind.Precondition)
+            if (change.Kind != ChangeKind.Precondition && (hasClusterEvents || change.Table != Table.Clusters))
                 StoredKinds.Of(change.Table).Events?.Emit(batch, change);
         if (transaction.Leader.Length > 0 && after.Nodes.GetValueOrDefault(transaction.Leader) is { } leader)
             EventRules.EmitNewLeader(batch, leader);

@@ -3,7 +3,10 @@ namespace Orchestrator.Control.Store;
 /// <summary>The store's schema: the name and the event rules of each table.</summary>
 public static class StoredKinds
 {
-    public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster");
+    public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster")
+    {
+        Events = EventRules.Clusters,
+    };
 
     public static readonly StoredKind<Node> Nodes = new(Table.Nodes, "node")
     {

@@ -17,12 +17,11 @@ public static class FormatMigration
             changes.Add(Change.Create(ingress.Network));
         }
         if (Introduces(Formats.Volumes))
-        {
-            // Earlier versions rescheduled a lost node's tasks without their volumes, and users may rely on that.
-            var labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "true")
-                .SetItems(cluster.Spec.Labels);
-            cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
             changes.AddRange(VolumeAdoption.Of(state, now));
+        if (Introduces(Formats.DataDefaults) && MigratedFailover.MayBeSet(state))
+        {
+            var labels = cluster.Spec.Labels.Remove(ServiceOptions.VolumeFailover.Label);
+            cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
         }
         // DataSafety is the format of version 0.4. Services created up to the cutoff time keep running without the
         // Compose keys privileged, devices and pid, which versions 0.1 and 0.2 ignored.

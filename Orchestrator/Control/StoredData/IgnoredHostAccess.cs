@@ -12,7 +12,7 @@ public static class IgnoredHostAccess
     {
         if (state.Format >= Formats.DataSafety) // this is the state format of version 0.4, which stores the cutoff
             return state.Cluster?.HostAccessIgnoredUntil;
-        // Without a stored cutoff, the cluster's age must be inferred. An upgrade from 0.2 leaves one trace: it sets
+        // Without a stored cutoff, the cluster's age must be inferred. The upgrade to 0.3 left one trace: it set
         // the cluster's volume failover label. Any service of such a cluster may be old, so the newest is the cutoff.
         var wasUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
         return !IsVersion03OrLater(state) || wasUpgraded

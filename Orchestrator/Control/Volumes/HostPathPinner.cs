@@ -2,7 +2,7 @@ using Orchestrator.Control.Scheduling;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Pins the services of one deployment to the nodes that have the files of their relative bind mounts (paths),
+/// <summary>Pins the services of one deployment to the nodes that have the files of their bind mounts (paths),
 /// like a required node affinity. For each service, the first matching rule applies:
 /// 1. It needs no pin if it has volume failover, and cannot have one if its replicas need several nodes.
 /// 2. It needs no pin if its group can spread, because all eligible nodes have its absolute paths.
@@ -85,6 +85,8 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
                 KeepPin(service, stored);
             else if (NeedsNewPin(service))
                 needingPin.Add(service);
+        foreach (var service in needingPin) // an earlier guess must not attract the others
+            _newRecords[service.Key] = PlacementRecords.RecordOf(state, service.Spec, now) with { Pin = null };
         // Services with paths choose first, beginning with those that the fewest nodes suit. The others join them.
         foreach (var service in needingPin.OrderBy(item => item.Paths.IsEmpty).ThenBy(Chooser.CountEligibleNodes))
         {
@@ -100,28 +102,31 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (service.Paths.IsEmpty || pin.Paths.IsEmpty)
             return false;
         var serviceExists = state.ServiceNamed(service.Spec.Name) is not null;
+        if (!pin.IsConfirmed && service.IsUnplaced) // the client has just pinned its project paths
+            return service.Paths.Any(path => path.Name.Length > 0);
         if (!pin.IsConfirmed) // the node is only a guess so far
             return serviceExists && PinChooser.MayRunOn(state, pin, service);
         // A confirmed pin stays even if the spec no longer allows its node, because the files are there. A removed
         // service that is deployed again gets its pin back if it mounts one of the same paths. A path's Source is
         // absolute. Its Name is relative to the project folder, so it also matches in another checkout.
-        return serviceExists
-            || pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(path => path.Name == old.Name));
+        return serviceExists || IsPinned(state, service.Spec)
+            || pin.Paths.Any(old => old.Name.Length > 0 && service.Paths.Any(path => path.Name == old.Name));
     }
 
     private void KeepPin(ServicePaths service, HostPathPin pin)
     {
         var formerPaths = pin.Paths.ExceptBy(service.Paths.Select(path => path.Source), path => path.Source);
         RecordPin(service, pin with { Paths = [.. service.Paths, .. formerPaths.Take(MaxFormerPaths)] });
+        Warner.AddForKeptPin(service, pin);
     }
 
     private bool NeedsNewPin(ServicePaths service)
     {
-        if (Chooser.NodesWithUnpinnedData(service.Spec).Count() > 1)
+        if (Chooser.NodesWithUnpinnedData(service).Count() > 1)
             return false; // its data is already on several nodes
-        var deployed = state.ServiceNamed(service.Spec.Name)?.Spec;
+        var deployed = service.IsUnplaced ? null : state.ServiceNamed(service.Spec.Name)?.Spec;
         if (!service.Paths.IsEmpty)
-            return deployed is null || !RunsUnpinnedWithSameMounts(deployed, service);
+            return deployed is null || service.AbsolutePaths.Any() || !RunsUnpinnedWithSameMounts(deployed, service);
         // A pin without paths only affects the first start. It must not replace a confirmed pin, which the service
         // keeps in case it mounts those paths again.
         return deployed is null && HostPathPins.StoredFor(state, service.Spec) is not { IsConfirmed: true };

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>A pin keeps a service on the node that has the files of its relative bind mounts, like a required node
+/// <summary>A pin keeps a service on the node that has the files of its bind mounts, like a required node
 /// affinity. Until a task has run there, the pin is unconfirmed: its node may be a guess, with alternative nodes to try
 /// next. A pin without paths only makes a service start on the same node as a pinned service. Pure.</summary>
 public static class HostPathPins
@@ -84,7 +84,7 @@ public static class HostPathPins
         else if (IsRejectedForMissingPath(task, pin) && NextNodeToTry(state, pin) is { } next)
         {
             var records = RecordsIn(state, spec.Namespace).Select(WithPendingChange);
-            MovePins(WithRecordsSharingData([record], records), node.Id, next, changed);
+            MovePins(WithRecordsSharingData([record], records), next, changed);
         }
 
         PlacementRecord WithPendingChange(PlacementRecord stored) =>
@@ -99,16 +99,11 @@ public static class HostPathPins
         pin.Alternatives.Select(state.Node).FirstOrDefault(node => node is { IsSchedulable: true });
 
     /// <summary>Re-pins services that share data to the next node, but only if all of them may move there.</summary>
-    private static void MovePins(
-        List<PlacementRecord> group, NodeId previous, Node next, IDictionary<string, PlacementRecord> changed)
+    private static void MovePins(List<PlacementRecord> group, Node next, IDictionary<string, PlacementRecord> changed)
     {
         if (!group.TrueForAll(record => record.Pin!.Alternatives.Contains(next.Id)))
             return;
         foreach (var record in group)
-        {
-            var others = record.Pin!.Alternatives.Remove(next.Id).Add(previous);
-            var pin = record.Pin with { NodeId = next.Id, Hostname = next.Description.Hostname, Alternatives = others };
-            changed[record.Key] = record with { Pin = pin };
-        }
+            changed[record.Key] = record with { Pin = record.Pin!.MovedTo(next) };
     }
 }

@@ -38,18 +38,21 @@ internal sealed class PinChooser(
         var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
             .Where(record => record.Pin!.IsConfirmed || state.ServiceNamed(record.DisplayName) is not null);
         return newRecords.Values.UnionBy(stored, record => record.Key) // this deployment's records win
-            .Where(record => record.Key != service.Key && record.Pin!.Paths.Any(service.Overlaps));
+            .Where(record => record.Key != service.Key && record.Pin?.Paths.Any(service.Overlaps) == true);
     }
 
     /// <summary>The nodes where the service last ran with a writable host path, but without a confirmed pin.</summary>
-    public IEnumerable<Node> NodesWithUnpinnedData(ServiceSpec spec)
+    public IEnumerable<Node> NodesWithUnpinnedData(ServicePaths service)
     {
+        var spec = service.Spec;
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));
         var record = state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec));
         if (!writes || record is null or { Pin.IsConfirmed: true })
             return [];
-        return record.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>();
+        var hasOneWriter = service.AbsolutePaths.Any() && AutoscaleOptions.MaxConcurrency(spec) <= 1;
+        return (hasOneWriter ? record.Nodes.Take(1) : record.Nodes).Distinct()
+            .Select(id => state.Node(new NodeId(id))).OfType<Node>();
     }
 
     private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
@@ -59,11 +62,13 @@ internal sealed class PinChooser(
         var volumeNodes = service.LocalVolumeNames.SelectMany(state.CopiesOf)
             .Where(copy => copy.IsBound) // all tasks that mount this volume must run on its node
             .Select(copy => state.Node(copy.NodeId)).OfType<Node>();
-        return volumeNodes.Concat(NodesWithUnpinnedData(service.Spec)).Select(PinTo);
+        return volumeNodes.Concat(NodesWithUnpinnedData(service)).Select(PinTo);
     }
 
     private HostPathPin GuessNode(ServicePaths service, List<ServicePaths> group)
     {
+        if (UnavailableNodeWithContent(service) is { } withContent)
+            return PinTo(withContent);
         var nodes = EligibleNodesOriginFirst(group);
         if (nodes.Count == 0)
             nodes = EligibleNodesOriginFirst([service]);
@@ -74,17 +79,32 @@ internal sealed class PinChooser(
         if (hasRelativePath && isLocal && nodes[0].Id == origin.Id)
             return PinTo(origin); // the folder is known to be there, so there are no alternatives to try
         if (!hasRelativePath)
-            nodes = RankForAbsolutePaths(nodes, group);
+            nodes = BestForAbsolutePaths(nodes, group);
         return PinTo(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(n => n.Id)] };
     }
 
-    /// <summary>Prefers the nodes that have files at the most paths, and then those with the fewest tasks.</summary>
-    private List<Node> RankForAbsolutePaths(List<Node> nodes, List<ServicePaths> group)
+    /// <summary>If only drained or paused nodes have the data, the service waits instead of starting empty.</summary>
+    private Node? UnavailableNodeWithContent(ServicePaths service)
     {
-        var hostsByPath = group.SelectMany(member => member.NodesWithContent);
-        return nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0])
-            .OrderByDescending(node => hostsByPath.Count(hosts => hosts.Contains(node.Description.Hostname)))
-            .ThenBy(node => state.TasksOn(node.Id).Values.Count(task => task.IsDesiredToRun())).ToList();
+        var nodes = state.Nodes.Values.Where(node => NodeEligibility.Allows(node, service.Spec)
+            && service.AbsolutePaths.Any(path => path.IsWritable && service.Facts[path.Source].HasContentOn(node)))
+            .ToList();
+        return nodes.Exists(node => node.IsSchedulable) ? null : nodes.FirstOrDefault();
+    }
+
+    /// <summary>Prefers content at the most paths, then existing folders, and then a node on which another service uses
+    /// them. The scheduler chooses among the nodes that are equal in these.</summary>
+    private List<Node> BestForAbsolutePaths(List<Node> nodes, List<ServicePaths> group)
+    {
+        var facts = group.SelectMany(member => member.Facts.Values).ToList();
+        var inUse = state.Services.Values.Where(other => other.Spec.Template.HasMounts() && !other.Spec.Mode.IsGlobal)
+            .Where(other => HostPathPins.HostPathsOf(other.Spec).Any(path => group.Exists(one => one.Overlaps(path))))
+            .SelectMany(other => state.ActiveTasksOf(other.Id)).Select(task => task.NodeId).ToHashSet();
+        return nodes.GroupBy(node => (
+                Content: facts.Count(path => path.HasContentOn(node)),
+                Folders: (2 * facts.Count(path => path.ExistsOn(node))) + (inUse.Contains(node.Id) ? 1 : 0)))
+            .MaxBy(equal => equal.Key)!
+            .OrderBy(node => state.TasksOn(node.Id).Values.Count(task => task.IsDesiredToRun())).ToList();
     }
 
     private List<Node> EligibleNodesOriginFirst(List<ServicePaths> services) => state.Nodes.Values

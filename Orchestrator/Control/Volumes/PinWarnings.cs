@@ -1,3 +1,5 @@
+using Orchestrator.Control.Scheduling;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Collects a deployment's warnings about pins. A pin keeps a service on the node that has the files of its
@@ -20,9 +22,9 @@ internal sealed class PinWarnings(StateSnapshot state, SortedDictionary<string, 
     /// <summary>For a new service that gets no pin, because all its eligible nodes have its paths.</summary>
     public void AddForSpread(ServicePaths service)
     {
-        foreach (var path in service.Paths)
+        foreach (var path in IsReported(service) ? [] : service.Paths)
         {
-            var hosts = service.NodesWithContent[path.Source].ToList();
+            var hosts = service.Facts[path.Source].HostsWithContent(state);
             var isUneven = hosts.Count > 0 && hosts.Count < state.Nodes.Values.Count(service.ExistOn);
             Messages.Add($"service {service.Spec.Name} is not bound to a node by {path.Source}, which exists on every "
                 + "eligible node" + (isUneven ? $" but has content only on {string.Join(", ", hosts)}" : "")
@@ -30,21 +32,25 @@ internal sealed class PinWarnings(StateSnapshot state, SortedDictionary<string, 
         }
     }
 
+    public void AddForKeptPin(ServicePaths service, HostPathPin pin)
+    {
+        if (!IsReported(service))
+            AddForAbsolutePaths(service, pin);
+    }
+
     /// <param name="others">the records of the other services that are pinned for one of the same paths</param>
     public void AddForNewPin(ServicePaths service, HostPathPin pin, IEnumerable<PlacementRecord> others)
     {
+        if (IsReported(service) && HostPathPins.Of(state, service.Spec) is not null)
+            return;
         var (name, source) = (service.Spec.Name, service.Paths[0].Source);
         var separated = others.FirstOrDefault(
             other => other.Pin!.NodeId != pin.NodeId && HostPathPins.ShareData(service.Paths, other.Pin.Paths));
         if (separated is not null)
             Messages.Add($"{name} and {separated.DisplayName} mount the same path, but constraints or volumes keep "
                 + $"them on nodes {pin.Hostname} and {separated.Pin!.Hostname}: they will not see each other's files");
-        // NodesWithContent comes from a search of the nodes' disks. It lists, by path, the hosts that have files there.
-        foreach (var hosts in service.NodesWithContent.Where(hosts => !hosts.Contains(pin.Hostname)))
-            Messages.Add($"{name} starts on node {pin.Hostname}, but {hosts.Key} has content only on "
-                + $"{string.Join(", ", hosts)}. To use that data, run: swarmnet volume reset --node {hosts.First()} "
-                + $"{ShellWords.Quote(hosts.Key)}{Namespaces.Flag(service.Spec.Namespace)}");
-        if (state.Nodes.Count <= 1)
+        AddForAbsolutePaths(service, pin);
+        if (state.Nodes.Count <= 1 || service.AbsolutePaths.Any())
             return;
         var onSameNode = _newlyPinned.Where(other => newRecords[HostPathPins.KeyOf(other)].Pin?.NodeId == pin.NodeId);
         if (onSameNode.FirstOrDefault(other => LookLikeReplicas(other, service.Spec)) is { } peer)
@@ -54,6 +60,27 @@ internal sealed class PinWarnings(StateSnapshot state, SortedDictionary<string, 
             Messages.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
         _newlyPinned.Add(service.Spec);
+    }
+
+    /// <summary>The creation of such a service had its own warnings.</summary>
+    private bool IsReported(ServicePaths service) =>
+        service.IsUnplaced && state.ServiceNamed(service.Spec.Name) is not null;
+
+    private void AddForAbsolutePaths(ServicePaths service, HostPathPin pin)
+    {
+        var spec = service.Spec;
+        foreach (var path in service.AbsolutePaths)
+            if (service.Facts[path.Source].HostsWithContent(state) is [var first, ..] hosts
+                && !hosts.Contains(pin.Hostname))
+                Messages.Add($"{spec.Name} starts on node {pin.Hostname}, but {path.Source} has content only on "
+                    + $"{string.Join(", ", hosts)}. To use that data, run: swarmnet volume reset --node {first} "
+                    + $"{ShellWords.Quote(path.Source)}{Namespaces.Flag(spec.Namespace)}");
+        var isChosen = pin.Alternatives.IsEmpty || pin.HasProjectPaths;
+        if (service.AbsolutePaths.FirstOrDefault(path => path.IsWritable) is { } written
+            && state.Nodes.Values.Count(node => NodeEligibility.Allows(node, spec)) > 1)
+            Messages.Add($"{spec.Name} writes to {written.Source}, so it stays on "
+                + (isChosen ? $"node {pin.Hostname}" : "the node where it first runs")
+                + $". To let it run on other nodes, give it the label {ServiceOptions.VolumeFailover.Label}=true");
     }
 
     /// <summary>The same image with separate volumes at one path suggests members of one database cluster.</summary>

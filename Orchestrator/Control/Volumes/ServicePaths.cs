@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A service being deployed, with the bind-mounted host paths that pin it to a node.</summary>
-/// <param name="paths">usually the mount sources that the Compose file gives relative to its own folder</param>
+/// <param name="paths">the mount sources in the folder of a Compose file, and absolute paths with data</param>
 public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 {
     public ServiceSpec Spec => spec;
@@ -16,12 +16,13 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
             .Select(mount => mount.Name),
     ];
 
-    /// <summary>Maps each absolute path to the host names of the nodes that have files at that path.</summary>
-    public ILookup<string, string> NodesWithContent { get; private init; } =
-        Array.Empty<string>().ToLookup(source => source);
+    /// <summary>For each of the <see cref="Paths"/> that is absolute.</summary>
+    public IReadOnlyDictionary<string, PathFacts> Facts { get; init; } = ImmutableDictionary<string, PathFacts>.Empty;
 
-    /// <summary>Maps absolute paths to the IDs of the nodes where they exist. Null for an existing service.</summary>
-    private IReadOnlyDictionary<string, IReadOnlyList<string>>? ExistingPaths { get; init; }
+    public IEnumerable<ProjectPath> AbsolutePaths => Paths.Where(path => Facts.ContainsKey(path.Source));
+
+    /// <summary>The service is being created, or no task of it has had a node. Its pin may still change.</summary>
+    public bool IsUnplaced { get; init; }
 
     public bool AllowsFailover => ServiceOptions.VolumeFailover.Of(spec);
 
@@ -55,26 +56,8 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
         }
     }
 
-    /// <param name="absolute">more paths that pin the service if mounted, as in <see cref="NodesWithContent"/></param>
-    /// <param name="existing">as in <see cref="ExistingPaths"/>; optional</param>
-    public ServicePaths WithAbsolutePaths(
-        IReadOnlyDictionary<string, IReadOnlyList<string>> absolute,
-        IReadOnlyDictionary<string, IReadOnlyList<string>>? existing)
-    {
-        var mounted = HostPathPins.HostPathsOf(spec)
-            .Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
-        return new(spec, Paths.UnionBy(mounted, path => path.Source))
-        {
-            ExistingPaths = existing,
-            NodesWithContent = mounted
-                .SelectMany(path => absolute[path.Source] ?? [], (path, node) => (path.Source, node))
-                .ToLookup(pair => pair.Source, pair => pair.node),
-        };
-    }
-
     /// <summary>Whether all paths are known to exist on the node. That is never known of a project's paths.</summary>
-    public bool ExistOn(Node node) =>
-        Paths.All(path => ExistingPaths?.GetValueOrDefault(path.Source)?.Contains(node.Key) == true);
+    public bool ExistOn(Node node) => Paths.All(path => Facts.GetValueOrDefault(path.Source)?.ExistsOn(node) == true);
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 

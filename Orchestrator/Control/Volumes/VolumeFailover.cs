@@ -15,9 +15,12 @@ public enum FailoverPolicy
 /// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
 public static class VolumeFailover
 {
-    public static FailoverPolicy Of(StateSnapshot state, ServiceId service)
+    public static FailoverPolicy Of(StateSnapshot state, ServiceId service) => Of(state, state.Service(service)?.Spec);
+
+    /// <param name="spec">null for a removed service</param>
+    public static FailoverPolicy Of(StateSnapshot state, ServiceSpec? spec)
     {
-        if (state.Service(service)?.Spec is { } spec && ServiceOptions.VolumeFailover.IsSet(spec))
+        if (spec is not null && ServiceOptions.VolumeFailover.IsSet(spec))
             return ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never;
         return IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
     }

@@ -34,7 +34,8 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         if (node.IsOutdated) // even if it is down, because no task could start there
             throw StorageException.Conflict(OutdatedNodes.Describe(node));
         var target = new ResetTarget(state, node, _changeSet.New(name, node, requestId)).Require(chosen);
-        var hasCopyPerReplica = !_active.Any(copy => copy.IsBound) && _active.Any(copy => !copy.Slots.IsEmpty);
+        var hasCopyPerReplica =
+            !_active.Any(copy => copy.IsBound) && _active.Any(copy => !copy.Slots.IsEmpty) && !MergesInto(target);
         var replaced = CopiesReplacedBy(target, becomesBound: !hasCopyPerReplica);
         MarkStaleOrThrowIfInUse(replaced);
         var activated = target with
@@ -53,6 +54,14 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
     }
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
+
+    /// <summary>Choosing an intact per-node copy makes it the only one. But while replicas run on healthy copies and
+    /// another copy is unavailable, the choice concerns only the replicas of that one.</summary>
+    private bool MergesInto(Volume target) => target.IsActive && !_users.IsMissing(target)
+        && !(_active.Any(IsUnavailable) && _active.Any(copy => !IsUnavailable(copy) && _users.UsersOf(copy).Any()));
+
+    private bool IsUnavailable(Volume copy) =>
+        _users.IsMissing(copy) || (PinsTasks(copy) && VolumeFailover.IsLost(state.Node(copy.NodeId)));
 
     /// <summary>A Docker volume that was created by hand has no record, and the next task would adopt it. A stale
     /// record prevents that.</summary>
@@ -73,6 +82,8 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
             replaced = _active.Where(PinsTasks);
         else if (!target.IsActive) // the target is per-node, and replaces the same copies as ToEmptyCopy
             replaced = CopiesToGiveUp();
+        else if (!_users.IsMissing(target))
+            replaced = _active.Where(IsUnavailable);
         var onSameNode = _active.Where(copy => copy.NodeId == target.NodeId); // a node has only one active copy
         return [.. replaced.Union(onSameNode).Where(copy => copy.Key != target.Key)];
     }
@@ -81,8 +92,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
     /// returns only the unavailable and the unused copies, so that healthy replicas keep their data.</summary>
     private Volume[] CopiesToGiveUp()
     {
-        var unavailable = Array.FindAll(_active, copy => _users.IsMissing(copy)
-            || (PinsTasks(copy) && VolumeFailover.IsLost(state.Node(copy.NodeId))));
+        var unavailable = Array.FindAll(_active, IsUnavailable);
         var unused = _active.Where(copy => copy.Slots.IsEmpty && !_users.UsersOf(copy).Any());
         return unavailable.Length == 0 ? _active : [.. unavailable.Union(unused)];
     }

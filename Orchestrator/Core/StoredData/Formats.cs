@@ -29,6 +29,9 @@ public static class Formats
     /// <summary>The records of version 0.4 that prevent data loss and downtime during operations.</summary>
     public const int DataSafety = 17;
 
+    /// <summary>The defaults of version 0.7 that keep data, and the cluster's events.</summary>
+    public const int DataDefaults = 20;
+
     /// <summary>The newest format. Raise it for every new kind or field: an older manager would skip an unknown field,
     /// and its state would diverge. Lower formats stay readable.</summary>
     public const int Current = 20;

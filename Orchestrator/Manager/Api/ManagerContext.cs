@@ -8,6 +8,7 @@ using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Api.Usage;
+using Orchestrator.Manager.Api.Volumes.Paths;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
 
@@ -65,8 +66,13 @@ public sealed record ManagerContext(
 
     internal int? TlsPort { get; init; }
 
-    internal ManagerContext For(HttpContext http) =>
-        For(Caller.Of(http), http.RequiredPermission()) with { UserAgent = http.Request.Headers.UserAgent.ToString() };
+    /// <summary>Outside of a request, nothing is kept between searches.</summary>
+    internal PathSearch PathSearch { get => field ?? new(); private init; }
+
+    internal ManagerContext For(HttpContext http) => For(Caller.Of(http), http.RequiredPermission()) with
+    {
+        UserAgent = http.Request.Headers.UserAgent.ToString(), PathSearch = new(),
+    };
 
     /// <param name="permission">the permission of the request's route</param>
     internal ManagerContext For(Caller caller, Permission? permission) =>

@@ -41,7 +41,7 @@ internal static class ClusterLabels
             + "(default 0s)", "never|duration"),
         Flag.Switch(MemoryEviction, "Evict tasks from nodes under memory pressure (default false)"),
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
-            + "drained (default false; true in clusters created before volumes were tracked)"),
+            + "drained (default false)"),
     ];
 
     public static void Apply(Invocation cli, SwarmSpecDto spec)

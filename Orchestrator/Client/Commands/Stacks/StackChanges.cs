@@ -46,10 +46,6 @@ internal sealed record StackChanges
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>The absolute paths that may pin new services, with the nodes that have them.</summary>
-    public IReadOnlyDictionary<string, PathNodesDto> AbsolutePaths { get; init; } =
-        ImmutableDictionary<string, PathNodesDto>.Empty;
-
     /// <summary>The volumes that start with a copy of the client's local files.</summary>
     public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 

@@ -32,7 +32,7 @@ internal static class StackPreview
         if (!prunes && plan.Semantics == Semantics.Compose && orphans.Count > 0)
             cli.Error.WriteLine("Warning: these services are not in the files, and stay as they are: "
                 + $"{string.Join(", ", orphans)}. To remove them, add --prune");
-        changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(cli, changes, ct) };
+        await AbsoluteFolders.AllowCreationAsync(cli, changes, ct);
         var isOnNode = StackPaths.IsOnDaemonHost(cli, plan.Folder);
         var projectFiles = await ProjectFileDigests.OfOneShotsAsync(cli.Context, isOnNode, changes, ct);
         changes = changes with { ProjectFiles = projectFiles };

@@ -48,7 +48,7 @@ internal sealed class TargetNamespaces(Invocation cli, string current, IReadOnly
         if (StackConflicts.StorageChanges(changes).ToList() is [_, ..] remounted)
             throw In(name).Hints.Apply(StackConflicts.StorageChangeError(remounted));
         var existing = In(Exists(name) ? name : Default);
-        changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(existing, changes, ct) };
+        await AbsoluteFolders.AllowCreationAsync(existing, changes, ct);
         changes = await StackPreview.CheckAsync(existing, plan, state, changes, ct);
         return new NamespaceDeploy(In(name), plan, changes)
         {

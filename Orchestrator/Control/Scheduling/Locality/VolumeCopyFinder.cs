@@ -33,17 +33,20 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         if (joinsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOf(mount, [bound]);
 
-        // 4. Each replica starts a copy on whichever node it gets.
+        // 4. Each replica starts a copy on whichever node it gets. If the replicas should share one copy but have
+        // several already, it takes one of those.
         if (UsesCopyPerNode(task, mount, policy))
-            return Anywhere(mount);
+            return new(mount.Name, SharesByDefault(task, mount) ? [.. SeparateCopies(task, mount)] : []);
 
         // 5. On the volume's first use, the task adopts a Docker volume of that name if a node has one already.
         if (!copies.Any(WasUsed))
             return Reported.ToAdopt(task, mount.Name, policy);
 
-        // 6. The volume has been used, but no copy is bound. A task that shares the name with no other replica goes to
-        // a node where former replicas or other services have data, if any. Any other task may start its own copy.
-        return isOnlyUserInService ? LocationOf(mount, copies.Where(IsUsedBySlots)) : Anywhere(mount);
+        // 6. The volume has been used, but no copy is bound. A task that expects one copy goes to a node where other
+        // replicas or services have data, if any. Any other task may start its own copy.
+        var expectsOneCopy =
+            isOnlyUserInService || SharesByDefault(task, mount) || ContainerOptions.IsSingleCopy(mount.Mount);
+        return expectsOneCopy ? LocationOf(mount, copies.Where(IsUsedBySlots)) : Anywhere(mount);
     }
 
     /// <summary>A task without data in the volume should run where the other services that mount it run, or could run.
@@ -58,13 +61,19 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
-    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that
-    /// asks for a single copy, or that a single-replica service mounts too: without failover, all tasks then use one
-    /// bound copy.</summary>
-    public bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
-        IsSharedByReplicas(task, mount)
-        && (policy != FailoverPolicy.Never
-            || !(ContainerOptions.IsSingleCopy(mount.Mount) || _sharing.HasSingleReplicaUser(mount.Name)));
+    /// <summary>Whether replicas that share a volume name each use their own node's copy. Without failover, they use
+    /// one bound copy if the mount asks for it, if a single-replica service mounts the volume too, or by
+    /// <see cref="ReplicaSharing"/>.</summary>
+    public bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
+        if (!IsSharedByReplicas(task, mount))
+            return false;
+        if (policy != FailoverPolicy.Never)
+            return true;
+        if (ContainerOptions.IsSingleCopy(mount.Mount) || _sharing.HasSingleReplicaUser(mount.Name))
+            return false;
+        return !_sharing.HasSharingUser(mount) || SeparateCopies(task, mount).Count > 0;
+    }
 
     public static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
 
@@ -72,6 +81,12 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
     /// Uses the current replica count, which may differ from that of the task's revision.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    private bool SharesByDefault(ServiceTask task, VolumeMount mount) =>
+        state.Service(task.ServiceId) is { } service && ReplicaSharing.IsDefault(state, service, mount.Mount);
+
+    private List<(NodeId Id, string Hostname)> SeparateCopies(ServiceTask task, VolumeMount mount) =>
+        ReplicaSharing.NodesWithSeparateCopies(state, state.SpecOf(task), mount.Name, changeSet.CopiesOf(mount.Name));
 
     /// <summary>The copy has a replica's data, or was replaced or removed. Global tasks record no slot.</summary>
     private static bool WasUsed(Volume copy) => !copy.IsActive || !copy.Slots.IsEmpty;

@@ -13,6 +13,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this cycle
     private readonly UntrackedSharing _untracked = new(state);
     private readonly DependentData _dependents = new(state);
+    private readonly OpenPins _openPins = new(state);
     private bool? _isAnyDumpLoading;
 
     public SlotHistory History { get; } = new(state);
@@ -59,10 +60,14 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return new(Required: [.. withData], Preferred.Of(task, ownVolumes: [], fallback: nodesToShare));
     }
 
-    /// <summary>Whether the slot has never run, and mounts a local volume that has no copy yet.</summary>
-    public bool HasNewVolume(ServiceTask task) => History.LastTaskOf(task) is null
-        && VolumeMounts.Of(state, task).Any(
-            mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0);
+    /// <summary>Whether the slot has never run, and mounts a volume or an absolute path without a node yet.</summary>
+    public bool HasNewData(ServiceTask task) => History.LastTaskOf(task) is null && (HasNewPath(state.SpecOf(task))
+        || VolumeMounts.Of(state, task).Any(
+            mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0));
+
+    /// <inheritdoc cref="OpenPins.Place"/>
+    public ImmutableArray<PlacementRecord> Pin(ServiceTask task, Node node) =>
+        _openPins.Place(state.SpecOf(task), node);
 
     /// <summary>Records that the task's data is on the node. Store the result together with the placement.</summary>
     public ImmutableArray<Volume> Bind(ServiceTask task, Node node)
@@ -78,8 +83,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (policy == FailoverPolicy.Never && IsWrongGuess(pin, spec))
             return null;
         var path = new PathLocation(state, spec, pin);
-        return new VolumeLocation(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path };
+        var nodes = _openPins.NodesFor(spec, pin)
+            .Select(id => (id, state.Node(id)?.Description.Hostname ?? path.Hostname));
+        return new VolumeLocation(path.Source, [.. nodes]) { Path = path };
     }
+
+    private bool HasNewPath(ServiceSpec spec) => spec.HasDataDefaults && AbsolutePaths.MayPin(spec).Any()
+        && HostPathPins.Of(state, spec) is not ({ IsConfirmed: true } or { HasProjectPaths: true });
 
     /// <summary>A pin is only a guess until a task has run on its node, or a user has chosen the node. The guess is
     /// wrong if the node fails the placement constraints.</summary>

@@ -12,7 +12,7 @@ internal sealed class VolumePlacement(SchedulingCycle cycle, TaskGroup group, Gr
 
     public void PlaceAll()
     {
-        if (cycle.Volumes.HasNewVolume(cycle.Tasks[group.From]) && WaitsForRestOfStack())
+        if (cycle.Volumes.HasNewData(cycle.Tasks[group.From]) && WaitsForRestOfStack())
             return;
         var unrestricted = new List<int>();
         for (var index = group.From; index < group.To; index++)
@@ -22,8 +22,8 @@ internal sealed class VolumePlacement(SchedulingCycle cycle, TaskGroup group, Gr
             PlaceAnywhere(unrestricted);
     }
 
-    /// <summary>Clients create a stack's services one by one, and a later service may mount the same volume. A new
-    /// volume therefore waits if its stack has just gained a service, so that its node suits all of them.</summary>
+    /// <summary>Clients create a stack's services one by one, and a later service may mount the same data. A new
+    /// volume or path therefore waits if its stack has just gained a service, so that its node suits all.</summary>
     private bool WaitsForRestOfStack()
     {
         if (VolumeSharing.LastAdditionToStack(cycle.State, group.Request.Spec) is not { } added)
@@ -41,7 +41,7 @@ internal sealed class VolumePlacement(SchedulingCycle cycle, TaskGroup group, Gr
         var (newlyBound, failed) = (new List<int>(), new List<int>());
         foreach (var index in indexes)
             if (!cycle.Volumes.Locate(cycle.Tasks[index]).Required.IsEmpty)
-                newlyBound.Add(index); // placing an earlier task has bound their shared volume to a node
+                newlyBound.Add(index); // placing an earlier task has bound their shared data to a node
             else if (failed.Count > 0 || !placement.TryPlaceAnywhere(index))
                 failed.Add(index);
         if (failed.Count > 0)

@@ -14,6 +14,10 @@ internal sealed class VolumeSharing(StateSnapshot state)
     public bool HasSingleReplicaUser(string name) => ServicesByVolume[name]
         .Any(service => !service.Spec.Mode.IsGlobal && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
+    /// <summary>The replicas of a service share one copy by default, so its other users must not split it.</summary>
+    public bool HasSharingUser(VolumeMount volume) =>
+        ServicesByVolume[volume.Name].Any(service => ReplicaSharing.IsDefault(state, service, volume.Mount));
+
     public bool HasGlobalUser(string name) => ServicesByVolume[name].Any(service => service.Spec.Mode.IsGlobal);
 
     /// <summary>The nodes that suit all services linked to this volume by shared volumes; empty for any node.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Pins a service to the node with the files of its relative bind mounts, like a required node affinity. The
+/// <summary>Pins a service to the node with the files of its bind mounts, like a required node affinity. The
 /// API and the manual call such paths "bound". The pin is not in the spec, so no update or rollback changes it. A new
 /// pin may be tentative: until it is confirmed, it moves to another node if a path turns out to be missing.</summary>
 [MessagePackObject]
@@ -23,6 +23,14 @@ public sealed record HostPathPin
 
     [Key(4)] public ImmutableArray<NodeId> Alternatives { get; init; } = [];
 
+    public bool HasProjectPaths => Paths.Any(path => path.Name.Length > 0);
+
+    /// <param name="node">one of <see cref="Alternatives"/></param>
+    public HostPathPin MovedTo(Node node) => this with
+    {
+        NodeId = node.Id, Hostname = node.Description.Hostname, Alternatives = Alternatives.Remove(node.Id).Add(NodeId),
+    };
+
     public HostPathPin ConfirmedOn(Node node) =>
         this with { NodeId = node.Id, Hostname = node.Description.Hostname, IsConfirmed = true, Alternatives = [] };
 
@@ -32,7 +40,7 @@ public sealed record HostPathPin
     public bool Overlaps(string source) => Paths.Any(path => MountSources.Overlap(path.Source, source));
 }
 
-/// <summary>A host path that a Compose file gives relative to its folder.</summary>
+/// <summary>A host path of a pin. Only one in the folder of a Compose file has a <see cref="Name"/>.</summary>
 [MessagePackObject]
 public sealed record ProjectPath
 {

@@ -80,7 +80,8 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
     {
         var spec = ServiceSpecMapper.FromDto(body);
         var (plan, changes, defaults) = ServiceWrites.Plan(
-            manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct));
+            manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct),
+            await AbsolutePathPins.ExamineAsync(manager, spec, ct));
         var specWarnings = SpecWarnings.Of(spec, manager.State);
         var admissionWarnings = skipsAdmission ? [] : await AdmissionEndpoint.WarningsAsync(manager, changes, ct);
         var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings]);
@@ -98,8 +99,8 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
 
     private string[] MountWarnings(ServiceId id, ServiceSpec? previous) =>
     [
-        .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, manager.UserAgent),
-        .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
+        .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
+        .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous),
     ];
 }
 

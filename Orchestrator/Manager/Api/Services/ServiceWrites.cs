@@ -16,6 +16,7 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -28,15 +29,17 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
     {
         var service = NewService(manager, spec, registryAuth);
-        return (service.Id, await manager.CommitAsync(state => CreateChanges(state, service), ct));
+        var pins = await AbsolutePathPins.ExamineAsync(manager, service.Spec, ct);
+        var warnings = await manager.CommitAsync(state => CreateChanges(state, service, pins), ct);
+        return (service.Id, [.. warnings, .. pins.Warnings]);
     }
 
     /// <summary>Dry run of a create: validates the service and plans its placement without writing.</summary>
     public static ServicePlan Plan(
-        ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
+        ManagerContext manager, ServiceSpec spec, UsageSnapshot usage, AbsolutePathPins? pins = null)
     {
         var service = NewService(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
-        var changes = WriteAdmission.AdmitServices(manager.State, CreateChanges(manager.State, service));
+        var changes = WriteAdmission.AdmitServices(manager.State, CreateChanges(manager.State, service, pins));
         var transaction = Transaction.Of([.. changes]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent); // checks the bind mounts
@@ -66,27 +69,32 @@ internal static class ServiceWrites
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
 
-    private static ImmutableArray<Change> CreateChanges(StateSnapshot state, Service given)
+    /// <param name="pins">null to only inherit the pins of other services</param>
+    private static ImmutableArray<Change> CreateChanges(StateSnapshot state, Service given, AbsolutePathPins? pins)
     {
         if (state.ServiceNamed(given.Spec.Name) is not null)
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {given.Spec.Name} already exists");
         var allocated = ServiceAllocation.Allocate(state, given, given.Meta.CreatedAt, out var extraChanges);
         var changes = Revisions.First(state, allocated);
-        var nodeAffinityForHostPaths = HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt);
+        var nodeAffinityForHostPaths = pins?.Changes(state, given.Spec, given.Meta.CreatedAt)
+            ?? HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt);
         return changes.AddRange(nodeAffinityForHostPaths).AddRange(extraChanges);
     }
 
-    public static Task<IReadOnlyList<string>> UpdateAsync(
+    public static async Task<IReadOnlyList<string>> UpdateAsync(
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct, bool isDeployment = false)
     {
-        CheckUpdate(manager, spec, Lookups.Service(manager.State, target.Name).Spec);
-        return CommitRevisionAsync(manager, target, (state, old) =>
+        var stored = Lookups.Service(manager.State, target.Name).Spec;
+        CheckUpdate(manager, spec, stored);
+        var pins = await AbsolutePathPins.ExamineAsync(manager, spec with { Name = stored.Name }, ct);
+        var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
         {
             var next = WithNewSpec(state, old, spec, isDeployment, manager.UserAgent);
             return next with { RegistryAuth = authOf(old) };
-        }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
+        }, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct);
+        return [.. warnings, .. pins.Warnings];
     }
 
     private static void CheckUpdate(ManagerContext manager, ServiceSpec spec, ServiceSpec stored)
@@ -165,7 +173,7 @@ internal static class ServiceWrites
                 .. number is null ? KeptOptionWarnings(state, old, before) : [],
             ];
             return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
-        }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
+        }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, pins: null, ct);
         return [.. settingWarnings, .. warnings];
     }
 
@@ -204,7 +212,8 @@ internal static class ServiceWrites
             settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(state, spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
-                    state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });
+                    state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth },
+                    pins: null);
             if (spec.Mode.Kind != old.Spec.Mode.Kind)
                 throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
                     + $"run swarmnet service rm {spec.Name}");
@@ -281,12 +290,17 @@ internal static class ServiceWrites
     /// <remarks>Only the concurrent cleanup of a revision causes a retry.</remarks>
     private static Task<IReadOnlyList<string>> CommitRevisionAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
-        UpdateState phase, string message, bool isDeployment, CancellationToken ct) =>
+        UpdateState phase, string message, bool isDeployment, AbsolutePathPins? pins, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
             var old = target.RequireCurrent(state);
             var next = change(state, old);
-            var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
+            var now = manager.Time.GetUtcNow();
+            Change[] changes =
+            [
+                .. UpdateChanges(state, old, next, phase, message, now, isDeployment),
+                .. pins?.Changes(state, next.Spec, now) ?? [],
+            ];
             // Unless forced, the update waits until a running migration ends. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && (OneShots.IsMigration(state, old) || OneShots.MigrationsUsing(state, old).Any());

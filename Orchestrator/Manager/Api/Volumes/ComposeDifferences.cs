@@ -50,7 +50,7 @@ internal static class ComposeDifferences
     private static bool MayGetCopyPerNode(StateSnapshot state, ServiceSpec spec, Mount mount) =>
         VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
         && VolumeMounts.IsSharedByReplicas(spec, mount) && !ServiceOptions.VolumeFailover.Of(spec)
-        && (!ContainerOptions.IsSingleCopy(mount) || VolumeFailover.IsClusterDefault(state));
+        && !SharedCopyWarnings.SharesOneCopy(state, spec, mount);
 
     private static ComposeDifferenceDto OfSharedVolume(StateSnapshot state, string qualifiedName)
     {

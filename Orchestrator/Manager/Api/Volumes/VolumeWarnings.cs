@@ -3,7 +3,6 @@ using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -57,8 +56,8 @@ internal static class VolumeWarnings
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
             foreach (var warning in oldMount is null ? OfNewMount(state, spec, name, mount) : [])
                 yield return warning;
-            if (SeparateCopiesWarning(state, name, mount, oldMount) is { } separate)
-                yield return separate;
+            foreach (var warning in SharedCopyWarnings.Of(state, spec, name, mount))
+                yield return warning;
         }
     }
 
@@ -82,19 +81,6 @@ internal static class VolumeWarnings
         mount.Volume?.Driver is null && state.UnplacedVolumes.GetValueOrDefault(name) is { } defined
         && !(defined.Options.IsEmpty && VolumeDrivers.IsLocal(new() { Name = defined.Driver }))
         && IsOnNoNode(state, name);
-
-    /// <summary>Choosing one of the copies would abandon the data in the others.</summary>
-    private static string? SeparateCopiesWarning(StateSnapshot state, string qualifiedName, Mount mount, Mount? old)
-    {
-        var hosts = state.CopiesOf(qualifiedName).Where(copy => copy is { IsActive: true, Slots.IsEmpty: false })
-            .Select(copy => copy.Hostname).Order(StringComparer.Ordinal).ToList();
-        var isNewRule = ContainerOptions.IsSingleCopy(mount) && (old is null || !ContainerOptions.IsSingleCopy(old));
-        if (hosts.Count < 2 || !isNewRule)
-            return null;
-        return $"the replicas keep their separate copies of volume {EngineNames.DisplayName(qualifiedName)} on "
-            + $"{string.Join(", ", hosts)}. To share one, scale them to 0, and run swarmnet volume reset --node NODE "
-            + EngineNames.Arguments(qualifiedName);
-    }
 
     /// <summary>A volume with a fixed <c>name:</c> carries its stack's label, unlike an external one.</summary>
     private static string? OtherStackWriting(StateSnapshot state, ServiceSpec spec, string name, Mount mount)

@@ -1,9 +1,8 @@
 using Orchestrator.Client.Commands.Volumes;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Prepares a stack's bind mounts before any of its tasks starts. The managers pin each service to the node
+/// <summary>Prepares a stack's project paths before any of its tasks starts. The managers pin each service to the node
 /// that has its data, which the API calls "binding" the paths. Missing folders are then created on this host.</summary>
 internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
 {
@@ -15,14 +14,12 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
     public PathBindRequestDto? RequestBody()
     {
         var paths = Changes.ProjectPaths.RemoveRange(Changes.ProjectPaths.Keys.Where(cli.Context.IsOnSharedFileSystem));
-        if (paths.IsEmpty && Changes.AbsolutePaths.Count == 0)
+        if (paths.IsEmpty)
             return null;
         return new PathBindRequestDto
         {
             Services = [.. Changes.Services.Select(change => change.Desired)],
             Paths = paths,
-            AbsolutePaths = NodesByPath(found => found.Nodes),
-            ExistingPaths = NodesByPath(found => found.ExistsOn),
             Local = StackPaths.IsOnDaemonHost(cli, Changes.Folder),
             Hostname = cli.Context.SshDestination().Split('@')[^1],
         };
@@ -39,12 +36,6 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
 
     /// <summary>Call this if the batch was not submitted after all, so that its dry run has pinned nothing.</summary>
     public void Reset() => _isPrepared = false;
-
-    /// <returns>null if there are no absolute paths</returns>
-    private Dictionary<string, IReadOnlyList<string>>? NodesByPath(Func<PathNodesDto, IReadOnlyList<string>> nodesOf) =>
-        Changes.AbsolutePaths.Count == 0
-            ? null
-            : Changes.AbsolutePaths.ToDictionary(path => path.Key, path => nodesOf(path.Value));
 
     private async Task PrepareOnceAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> pin, CancellationToken ct)
     {
@@ -80,7 +71,7 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
         }
         catch (CliException e) when (e.Status == 403)
         {
-            var first = body.Paths!.Keys.Concat(Changes.AbsolutePaths.Keys).First();
+            var first = body.Paths!.Keys.First();
             cli.Error.WriteLine($"Warning: {first} is not bound to a node, so a task may start on a node "
                 + $"without its data: {e.Message}. Use a placement constraint.");
             return null;
@@ -99,10 +90,6 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
     private void Report(BoundPathsDto pins, List<BoundPathDto> remotePaths)
     {
         cli.Warn(pins.Warnings);
-        foreach (var path in pins.Paths.Where(path => path.Writable && Changes.AbsolutePaths.ContainsKey(path.Source)))
-            cli.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
-                + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs.")
-                + $" To let it run on other nodes, give it the label {ServiceOptions.VolumeFailover.Label}=true.");
         foreach (var node in remotePaths.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
             cli.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");

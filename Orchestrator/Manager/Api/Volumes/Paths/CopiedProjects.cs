@@ -27,7 +27,7 @@ internal static class CopiedProjects
                 && MountSources.IsData(paths.Old)
             select paths;
         foreach (var (old, copy) in switches)
-            if ((await PathSearch.RunAsync(manager, [old, copy], ct)).Nodes is [var node, ..])
+            if ((await manager.PathSearch.RunAsync(manager, [old, copy], ct)).Nodes is [var node, ..])
                 throw ApiException.Conflict($"service {stored.Spec.Name} writes to {old}, and {copy} on node {node} "
                     + "has data too, which may be an older copy. To keep the deployed data, write its absolute path in "
                     + $"the file. To switch, rename {old} and deploy again. If no task writes there, add :ro");

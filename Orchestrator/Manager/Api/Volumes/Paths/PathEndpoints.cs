@@ -67,7 +67,7 @@ internal sealed class PathEndpoints(ApiContext context)
         ImmutableArray<string> paths = [.. http.Request.Query["path"].OfType<string>()];
         if (paths.IsEmpty || !paths.All(path => path.StartsWith('/')))
             throw ApiException.Bad("path: expected one or more absolute paths");
-        var found = await PathSearch.RunAsync(manager, paths, http.RequestAborted);
+        var found = await manager.PathSearch.RunAsync(manager, paths, http.RequestAborted);
         await Respond.JsonAsync(http, found, PathJson.Wire.PathNodesDto);
     }
 
@@ -81,7 +81,7 @@ internal sealed class PathEndpoints(ApiContext context)
 
     public async Task<BoundPathsDto> PinAsync(ManagerContext manager, PathBindRequestDto request, CancellationToken ct)
     {
-        var services = ServicesOf(request, manager.State, manager.Namespace);
+        var services = ServicesOf(request, manager.Namespace);
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
@@ -117,7 +117,7 @@ internal sealed class PathEndpoints(ApiContext context)
 
     /// <summary>The request's services, each with the listed paths that it mounts. A path's name is its relative
     /// form in the Compose file, such as <c>./data</c>.</summary>
-    private static List<ServicePaths> ServicesOf(PathBindRequestDto request, StateSnapshot state, string ns)
+    private static List<ServicePaths> ServicesOf(PathBindRequestDto request, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (source, name) in Wire.Strings(request.Paths))
@@ -131,12 +131,8 @@ internal sealed class PathEndpoints(ApiContext context)
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.FromDto(dto) with { Namespace = ns };
-            var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
-                .Where(path => names.ContainsKey(path.Source)).Select(path => path with { Name = names[path.Source] }));
-            // Paths that the file gives as absolute pin only new services: others may have data on several nodes.
-            if (state.ServiceNamed(spec.Name) is null && request.AbsolutePaths is { } absolute)
-                paths = paths.WithAbsolutePaths(absolute, request.ExistingPaths);
-            services.Add(paths);
+            var paths = HostPathPins.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source));
+            services.Add(new ServicePaths(spec, paths.Select(path => path with { Name = names[path.Source] })));
         }
         return services.Count <= MaxServices
             && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts

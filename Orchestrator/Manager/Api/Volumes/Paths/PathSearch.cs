@@ -1,39 +1,70 @@
 using System.Collections.Concurrent;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Finds the nodes that have all the given host paths.</summary>
-internal static class PathSearch
+/// <summary>Examines host paths on all nodes, for one request. A deployment runs its writes several times, so the
+/// results for single paths are kept.</summary>
+internal sealed class PathSearch
 {
     private const int MaxParallel = 32;
+    private const int MaxParallelPaths = 8;
 
     private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
 
+    private readonly ConcurrentDictionary<string, PathFacts> _known = new(StringComparer.Ordinal);
+
+    /// <summary>The nodes that have not responded once, so that each delays the request only once.</summary>
+    private readonly ConcurrentDictionary<NodeId, bool> _silent = new();
+
+    /// <summary>Finds the nodes that have all the paths.</summary>
     /// <returns>omits nodes that do not respond in time, or cannot search</returns>
-    public static async Task<PathNodesDto> RunAsync(
+    public async Task<PathNodesDto> RunAsync(ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
+    {
+        var state = manager.State;
+        var facts = await ExamineAsync(manager, paths, ct);
+        var nodes = state.Nodes.Values.Where(node => facts.Reports.ContainsKey(node.Id)).ToList();
+        return new()
+        {
+            Nodes = facts.HostsWithContent(state),
+            EmptyNodes =
+            [
+                .. nodes.Where(node => !facts.HasContentOn(node)).Select(node => node.Description.Hostname)
+                    .Order(StringComparer.Ordinal),
+            ],
+            ExistsOn = [.. nodes.Where(facts.ExistsOn).Select(node => node.Key).Order(StringComparer.Ordinal)],
+            IsComplete = nodes.Count == state.Nodes.Count,
+            OnLocalDisk = nodes.Count > 0 && facts.MayBeLocal,
+        };
+    }
+
+    public async Task<Dictionary<string, PathFacts>> ExamineEachAsync(
+        ManagerContext manager, List<string> paths, CancellationToken ct)
+    {
+        if (paths.FindAll(path => !_known.ContainsKey(path)) is [_, ..] unknown)
+            await Parallel.ForEachAsync(
+                unknown, new ParallelOptions { MaxDegreeOfParallelism = MaxParallelPaths, CancellationToken = ct },
+                async (path, _) => _known[path] = await ExamineAsync(manager, [path], ct));
+        return paths.ToDictionary(path => path, path => _known[path]);
+    }
+
+    private async Task<PathFacts> ExamineAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {
         using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);
         var request = new PathStreamRequest { Paths = paths };
-        var reports = new ConcurrentQueue<(Node Node, PathReport Report)>();
+        var reports = new ConcurrentDictionary<NodeId, PathReport>();
         await Parallel.ForEachAsync(
-            manager.State.Nodes.Values.Where(node => node.IsReady),
+            manager.State.Nodes.Values.Where(node => node.IsReady && !_silent.ContainsKey(node.Id)),
             new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (node, _) =>
             {
                 if (await NodePaths.QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
-                    reports.Enqueue((node, report));
+                    reports[node.Id] = report;
+                else if (lifetime.Token.IsCancellationRequested)
+                    _silent[node.Id] = true;
             });
-        var nodesByHasAll = reports.OrderBy(reply => reply.Node.Description.Hostname, StringComparer.Ordinal)
-            .ToLookup(reply => reply.Report.HasAll, reply => reply.Node.Description.Hostname);
-        var existsOn = reports.Where(reply => !reply.Report.HasMissing).Select(reply => reply.Node.Key);
-        return new()
-        {
-            Nodes = [.. nodesByHasAll[true]], EmptyNodes = [.. nodesByHasAll[false]],
-            ExistsOn = [.. existsOn.Order(StringComparer.Ordinal)],
-            IsComplete = reports.Count == manager.State.Nodes.Count,
-            OnLocalDisk = !reports.IsEmpty && reports.All(reply => reply.Report.OnLocalDisk),
-        };
+        return new(reports);
     }
 }

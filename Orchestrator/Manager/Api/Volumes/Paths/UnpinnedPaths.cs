@@ -4,16 +4,20 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Warns that a service with a writable bind mount may be rescheduled away from its data. Managers cannot pin
-/// the path to its node on their own, because only the client knows whether the path is on a shared file system. The
-/// user pins it with <c>volume reset --node</c>, which the messages call binding the path to the node. Pure.</summary>
+/// <summary>Warns that a stored service with a writable bind mount may be rescheduled away from its data. Managers do
+/// not pin such a service on their own, because that could keep its tasks from starting. The user pins it with
+/// <c>volume reset --node</c>, which the messages call binding the path to the node. Pure.</summary>
 internal static class UnpinnedPaths
 {
-    /// <summary>Warns after a create or update by Docker's CLI, which makes <c>./data</c> an absolute path.</summary>
-    public static IEnumerable<string> WarningsAfterWrite(StateSnapshot state, ServiceId id, string? userAgent)
+    /// <summary>Warns about a new path, and in each update by Docker's CLI, which makes <c>./data</c> absolute.
+    /// </summary>
+    public static IEnumerable<string> WarningsAfterWrite(
+        StateSnapshot state, ServiceId id, ServiceSpec? previous, string? userAgent)
     {
-        if (!UserAgents.IsDocker(userAgent)
-            || state.Service(id) is not { Spec: var spec } service || UnpinnedPathOf(state, service) is not { } path)
+        if (previous is not { HasDataDefaults: false } || state.Service(id) is not { Spec: var spec } service
+            || UnpinnedPathOf(state, service) is not { } path)
+            yield break;
+        if (!UserAgents.IsDocker(userAgent) && HostPathPins.HostPathsOf(previous).Any(old => old.Source == path))
             yield break;
         var nodes = FirstTwoNodesOf(state, id);
         if (nodes.Length > 1)
@@ -53,9 +57,11 @@ internal static class UnpinnedPaths
         var spec = service.Spec;
         if (!spec.Template.HasMounts() || HostPathPins.Of(state, spec) is not null)
             return null;
-        var mounts = new ServicePaths(spec, HostPathPins.HostPathsOf(spec).Where(path =>
-            path.IsWritable && MountSources.IsData(path.Source)));
-        if (mounts.Paths.IsEmpty || mounts.AllowsFailover || mounts.NeedsSeveralNodes
+        // A new service has no pin if its path is on a shared file system, or if its replicas have spread.
+        if (spec.HasDataDefaults && state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))?.NodeOf(2) is null)
+            return null;
+        var mounts = new ServicePaths(spec, AbsolutePaths.MayPin(spec).Where(path => path.IsWritable));
+        if (mounts.Paths.IsEmpty
             || (!mounts.LocalVolumeNames.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
         var fitsSeveralNodes = state.Nodes.Values.Where(node => NodeEligibility.Allows(node, spec)).Skip(1).Any();
