@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Orchestrator.Tests.Integration.Volumes;
 
 namespace Orchestrator.Tests.Integration.Images;
@@ -31,9 +32,10 @@ internal sealed class LocalBuildLabTests
 
         await cluster.Api.WaitRunningAsync("shop_web", 1);
         Assert.That((await cluster.MustAsync("exec shop_web cat /built")).Output, Does.Contain("dockerfile_inline"));
-        // Docker truncates a relative time to whole seconds, which can leave out the entire deployment.
+        // The push precedes the service. Later, the node may save the image itself if the task waits for a node.
+        var createdAt = JsonNode.Parse((await cluster.MustAsync("service inspect shop_web")).Output)![0]!["CreatedAt"];
         var actions = await cluster.Lab.DockerAsync(
-            1, "events", "--since=1", $"--until={DateTime.UtcNow:O}", "--filter=type=image", "--format={{.Action}}");
+            1, "events", "--since=1", $"--until={createdAt}", "--filter=type=image", "--format={{.Action}}");
         Assert.That(actions, Does.Contain("tag").And.Not.Contain("save"));
         Assert.That(await cluster.Lab.DockerAsync(1, "images"), Does.Not.Contain("swarmnet-build"));
     }

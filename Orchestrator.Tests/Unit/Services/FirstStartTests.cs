@@ -2,7 +2,9 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions;
+using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
 using Orchestrator.Tests.Unit.Tasks;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -82,7 +84,7 @@ public sealed class FirstStartTests
         await CreateAsync(Data);
         var story = Start(Written);
         var listed = story.Container! with { Pid = 0, StartedAt = null, NewMounts = [] };
-        story.View = NodeAgent.Tasks.TaskProgress.Initial(story.View.Task.AfterRestart(), [listed], isFresh: true);
+        story.View = TaskProgress.Initial(story.View.Task.AfterRestart(), [listed], isFresh: true);
         Assert.That(story.Run(), Does.StartWith("inspect"));
         Assert.That(IsSpared(story));
     }
@@ -150,6 +152,22 @@ public sealed class FirstStartTests
             story.Run();
             story.After(TimeSpan.FromSeconds(5));
         }
+    }
+
+    [Test]
+    public async Task A_sidecar_on_a_new_volume_is_neither_restarted_nor_ready([Values] bool isNew)
+    {
+        await CreateAsync(Data);
+        var assigned = Cluster.AssignmentOf(Newest);
+        var spec = new PodContainer { Name = "db", Kind = PodContainerKind.Sidecar, Container = assigned.Template.Container };
+        var task = TaskRecord.New(assigned with { Template = assigned.Template with { Pod = new() { Containers = [spec] } } });
+        var unhealthy = new ContainerObservation("c1", task.TaskId, ContainerState.Running)
+        {
+            NameInPod = "db", Health = ContainerHealth.Unhealthy, NewMounts = isNew ? [Empty] : [],
+        };
+        var sidecar = new PodView(
+            task with { Status = new() { State = TaskState.Starting } }, InspectResult.Absent with { PodContainers = [unhealthy] }).Containers[0];
+        Assert.That((sidecar.MustRestart, sidecar.IsReady), Is.EqualTo((!isNew, false)));
     }
 
     private static bool IsSpared(TaskStory story)
