@@ -16,7 +16,8 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath
         var name = node?.Description.Hostname;
         // A host that has joined again shares its name with its old node, so only the node ID is unambiguous.
         var argument = name == Hostname ? node!.Key : name ?? "NODE";
-        return $"copy the project folder to {name ?? "another node"}, then run swarmnet volume reset --node "
+        var files = pin.HasProjectPaths ? "the project folder" : "the files";
+        return $"copy {files} to {name ?? "another node"}, then run swarmnet volume reset --node "
             + $"{argument} {ShellWords.Quote(Source)}{Namespaces.Flag(spec.Namespace)}";
     }
 
