@@ -158,9 +158,10 @@ public sealed class ReportedDatabaseTests
     [TestCase("--mount src=data,dst=/data store", "--single-writer /data"), TestCase($"{Data} postgres", "")]
     public async Task An_older_job_with_the_program_of_the_holder_waits(string program, string claim)
     {
-        await CreateAsync("job", $"--mode replicated-job {program}");
+        await CreateAsync("job", $"--mode replicated-job --schedule @hourly {program}");
         await CreateAsync("db", $"{claim} {program}");
-        await _shop.SucceedAsync("service run -d job");
+        Cluster.Plane.Advance(TimeSpan.FromHours(1));
+        Cluster.Run();
         Assert.That(State.ServiceNamed("job")!.Job!.Runs[^1].IsActive);
         Assert.That(Writers.Select(State.NameOf), Is.EqualTo(["db.1"]));
     }
