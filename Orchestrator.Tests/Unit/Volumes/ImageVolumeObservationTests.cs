@@ -43,7 +43,9 @@ internal sealed class ImageVolumeObservationTests
         await shell.WaitForExitAsync();
         Assert.That(shell.ExitCode, Is.Zero);
 
-        Assert.That(new VolumeWriteCheck(Volume, createdAt, startedAt, ["conf/d/app.ini"]).IsWritten(), Is.EqualTo(isWritten));
+        var check = new VolumeWriteCheck(Volume, createdAt, startedAt, ["conf/d/app.ini"]);
+        Assert.That((check.IsWritten(), check.HasImageFiles()), Is.EqualTo((isWritten, true)));
+        Assert.That(new VolumeWriteCheck(Volume, createdAt, createdAt.AddDays(-1), []).HasImageFiles(), Is.False);
     }
 
     [Test]

@@ -20,6 +20,7 @@ internal sealed class ImageVolumeTests
     private readonly Dictionary<TaskId, string> _mounted = [];
     private readonly HashSet<string> _written = [];
     private bool _isDatabase;
+    private bool _hasImageFiles;
     private bool _writesWhenStopped;
     private ServiceId _app;
 
@@ -131,7 +132,65 @@ internal sealed class ImageVolumeTests
         CreateAndWrite(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst } });
 
         Assert.That(MostTasksDuringUpdate(), Is.EqualTo(1));
-        Assert.That(VolumeWarnings.Of(State.Service(_app)!.Spec, State), Has.One.Contain("stop first").And.One.Contain("tmpfs"));
+        Assert.That(WarningsOf(container => container with { Env = ["A=1"] }), Has.One.Contain("stop first").And.One.Contain("tmpfs"));
+        Assert.That(WarningsOf(container => container), Is.Empty);
+    }
+
+    [TestCase(false), TestCase(true)]
+    public void An_update_says_if_the_kept_volume_hides_files_of_the_new_image(bool hasImageFiles)
+    {
+        _hasImageFiles = hasImageFiles;
+        CreateAndWrite();
+
+        Assert.That(WarningsOf(container => container with { Image = "app:2" }).Any(text => text.Contains("mount an unnamed volume")), Is.EqualTo(hasImageFiles));
+    }
+
+    [Test]
+    public void The_data_leaves_a_paused_node_only_when_the_replica_needs_a_new_task()
+    {
+        var data = CreateAndWrite();
+        Cluster.Set(Availability.Pause, "a");
+        _moving.Run();
+        Assert.That(Cluster.NodesOf(_app), Is.EqualTo("a"));
+
+        Cluster.Report(Running, TaskState.Failed);
+        _moving.Run();
+        Assert.That((Cluster.NodesOf(_app) == "a", Data), Is.EqualTo((false, data)));
+    }
+
+    [TestCase(false, false, 0), TestCase(false, true, 1), TestCase(true, true, 0)]
+    public void Only_a_lasting_outage_of_the_engine_counts_as_a_dead_host(bool isDatabase, bool lasts, int running)
+    {
+        _isDatabase = isDatabase;
+        CreateAndWrite();
+        var labels = lasts ? StringMap.Empty.Add(LabelNames.EngineDown, "true") : StringMap.Empty;
+        Cluster.Plane.ChangeNode("a", node => node with { Description = node.Description with { RuntimeError = "down", EngineLabels = labels } });
+        Cluster.Report(Running, TaskState.Failed);
+        Cluster.Run();
+
+        Assert.That((Cluster.NodesOf(_app).Length, Problems.Length), Is.EqualTo((running, running)));
+    }
+
+    [Test]
+    public void Replacing_a_node_restores_a_named_volume_whose_replicas_also_have_kept_ones()
+    {
+        CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
+        Cluster.Scale(_app, 2);
+        Array.ForEach([.. Cluster.Plane.Running(_app)], Write);
+        Cluster.Plane.Apply(Change.Create(Policy(isDump: false)));
+        Cluster.Set(NodeState.Down, "a");
+
+        var lost = new LostVolumes(State, "", new("a"));
+        var restored = lost.RestoreGroups(Cluster.Plane.Now).Single().Select(copy => (copy.Name, lost.SkipReason(copy)));
+        Assert.That(restored, Is.EqualTo(new[] { ("files", (string?)null) }));
+    }
+
+    [Test]
+    public void The_restore_of_a_dump_also_copies_the_kept_volume()
+    {
+        CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
+
+        Assert.That(new LoadedMounts(State, State.CopiesOf("files").Single(), Running).VolumesToCopy(), Is.EqualTo(new[] { Name }));
     }
 
     [Test]
@@ -318,11 +377,7 @@ internal sealed class ImageVolumeTests
     public void It_is_saved_with_the_files_of_the_replicas_named_volume(bool isDump, bool isRemoved)
     {
         CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
-        var policy = new BackupPolicy
-        {
-            Meta = ObjectMeta.New(Cluster.Plane.Now), Volume = "files",
-            Settings = new() { Repository = new() { Location = "/backups", PasswordSecret = "key" }, Command = isDump ? ["dump"] : [] },
-        };
+        var policy = Policy(isDump);
         Cluster.Plane.Apply(Change.Create(policy));
         if (isRemoved)
             Cluster.Remove(_app);
@@ -332,6 +387,15 @@ internal sealed class ImageVolumeTests
         var group = RunGroups.Create(State, BackupScheduler.NewRun(policy, "files", "run", Cluster.Plane.Now), Cluster.Plane.Now);
         Assert.That(group.Select(run => run.Volume), Is.EqualTo(expected));
     }
+
+    private BackupPolicy Policy(bool isDump) => new()
+    {
+        Meta = ObjectMeta.New(Cluster.Plane.Now), Volume = "files",
+        Settings = new() { Repository = new() { Location = "/backups", PasswordSecret = "key" }, Command = isDump ? ["dump"] : [] },
+    };
+
+    private IEnumerable<string> WarningsOf(Func<ContainerSpec, ContainerSpec> change) =>
+        State.Service(_app)!.Spec is var spec ? VolumeWarnings.Of(spec with { Template = spec.Template.MapContainers(change) }, State) : [];
 
     private void Create(Func<ServiceSpec, ServiceSpec>? change = null)
     {
@@ -384,6 +448,6 @@ internal sealed class ImageVolumeTests
             return [];
         if (_writesWhenStopped && state.IsTerminal())
             _written.Add(anonymous);
-        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase }];
+        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase, HasImageFiles = _hasImageFiles }];
     }
 }

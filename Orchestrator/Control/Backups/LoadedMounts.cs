@@ -18,7 +18,8 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
             var named = VolumeMounts.Of(state, task);
             return WritableMounts.Of(state.SpecOf(task).Template)
                 .Where(mount => mount.Type == MountType.Volume || MountSources.IsData(mount.Source))
-                .Select(SourceOf).Except([restored.DisplayName]);
+                .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
+                .Except([restored.DisplayName]);
 
             string SourceOf(Mount mount) => named.FirstOrDefault(volume => volume.Mount == mount) is { } expanded
                 ? EngineNames.DisplayName(expanded.Name)

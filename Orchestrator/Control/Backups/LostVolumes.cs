@@ -14,7 +14,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>The dead node's copies, beginning with those that are already being restored.</summary>
     private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
-        .Where(copy => HasPolicy(copy) || !IsLeftBehind(copy))
+        .Where(copy => !IsDispensable(copy) || LastBackupOf(copy.DisplayName) is not null)
         .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null);
 
     /// <param name="state">scoped to one namespace</param>
@@ -43,7 +43,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
             return null; // its restore has already begun
         if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // no replica owns this copy, as with a global service
             return "each node has its own copy";
-        if (ReplicaVolumes.MayBeReplica(state, copy))
+        if (!IsDispensable(copy) && ReplicaVolumes.MayBeReplica(state, copy))
             return ReplicaSkipReason(copy);
         if (HasPolicy(copy))
             return null;
@@ -103,7 +103,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>A kept image volume for which its replica does not wait, at least once its other data is restored.
     /// </summary>
-    private bool IsLeftBehind(Volume copy) => copy.Owner is { } owner
+    private bool IsDispensable(Volume copy) => copy.Owner is { } owner
         && KeptVolumes.KeeperOf(state, copy) is { } service
         && (!owner.IsDatabase || KeptVolumes.OtherDataOf(state, service, copy).Count > 0);
 

@@ -18,14 +18,16 @@ internal static class TemporaryServices
         if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
             return [];
         var (original, backedUpVolume) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
-        var sourceMounts = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == backedUpVolume)
-            .Select(item => item.Mount.Source).ToHashSet();
+        var uses = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == backedUpVolume).ToList();
+        var sourceMounts = uses.Select(item => item.Mount.Source).ToHashSet();
+        var template = uses.Where(use => use.Owner is not null)
+            .Aggregate(original.Template, (current, use) => KeptVolumes.AddMount(current, use.Owner!, use.Mount));
         var spec = new ServiceSpec
         {
             Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
             Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key)))
                 .Add(LabelNames.Semantics, DataDefaults.Swarm), // it must leave no volume behind
-            Template = original.Template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
+            Template = template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
                 with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
         };
         return Revisions.First(state.In(run.Namespace), new Service

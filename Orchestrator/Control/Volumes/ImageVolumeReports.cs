@@ -53,7 +53,7 @@ internal sealed class ImageVolumeReports(
         var owner = new ImageVolumeOwner
         {
             Service = spec.Name, Slot = task.Slot, Container = volume.Container, Path = volume.Path,
-            IsDatabase = volume.IsOfDatabase,
+            IsDatabase = volume.IsOfDatabase, HasImageFiles = volume.HasImageFiles,
         };
         var name = EngineNames.Of(spec.Namespace, owner.VolumeName());
         var active = volumes.CopiesOf(name)

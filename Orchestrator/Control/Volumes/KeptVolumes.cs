@@ -41,6 +41,13 @@ public static class KeptVolumes
             Owner = copy.Owner,
         };
 
+    public static TaskTemplate AddMount(TaskTemplate template, ImageVolumeOwner owner, Mount mount)
+    {
+        var target = ContainerOf(template, owner);
+        return template.MapContainers(
+            item => ReferenceEquals(item, target) ? item with { Mounts = item.Mounts.Add(mount) } : item);
+    }
+
     /// <summary>The task's next status may still show that it has written to an image volume.</summary>
     public static bool MayYetKeep(StateSnapshot state, ServiceTask task) =>
         task.Status.Volumes.Any(volume => !volume.IsWritten) && ApplyTo(state, state.SpecOf(task));
@@ -66,14 +73,19 @@ public static class KeptVolumes
             || KeeperOf(state, copy) is not { } service)
             return false;
         var isDrained = assumesDrain || node.Spec.Availability == Availability.Drain;
+        var awaitsPausedNode = node.Spec.Availability == Availability.Pause && TasksOfReplica().Any(state.IsUnscheduled)
+            && copy.Lock?.Table != Table.BackupRuns; // a task returns to a paused node after a backup or restore
         var otherData = OtherDataOf(state, service, copy);
-        var mayStay = !isDrained && otherData.Count == 0 && NodeEligibility.Allows(node, service.Spec);
+        var mayStay = !isDrained && !awaitsPausedNode && otherData.Count == 0
+            && NodeEligibility.Allows(node, service.Spec);
         if (mayStay || otherData.Contains(node.Id))
             return false;
-        return !MayLeaveBehind(state, service, copy)
-            && state.ActiveTasksOf(service.Id).Any(task => task.Slot == owner.Slot)
+        return !MayLeaveBehind(state, service, copy) && TasksOfReplica().Any()
             && state.Nodes.Values.Any(other => other.Id != node.Id && other.IsSchedulable
                 && NodeEligibility.Allows(other, service.Spec));
+
+        IEnumerable<ServiceTask> TasksOfReplica() =>
+            state.ActiveTasksOf(service.Id).Where(task => task.Slot == owner.Slot);
     }
 
     /// <summary>The replica has continued without this copy, and no user has requested that.</summary>
@@ -104,12 +116,16 @@ public static class KeptVolumes
     }
 
     private static bool IsNodeLost(StateSnapshot state, Volume copy) =>
-        state.Node(copy.NodeId) is not { IsDown: false };
+        state.Node(copy.NodeId) is not { IsDown: false } node
+        || node.Description.EngineLabels.ContainsKey(LabelNames.EngineDown);
 
     private static IEnumerable<Volume> Mounted(StateSnapshot state, ServiceSpec spec, IEnumerable<Volume> copies) =>
         copies.Any() && ApplyTo(state, spec) ? copies.Where(copy => IsUncovered(spec.Template, copy.Owner!)) : [];
 
     private static bool IsUncovered(TaskTemplate template, ImageVolumeOwner owner) =>
-        (owner.Container.Length == 0 ? template.Container : template.PodContainer(owner.Container)?.Container)
-        is { } container && container.Mounts.All(mount => MountSources.Normalize(mount.Target) != owner.Path);
+        ContainerOf(template, owner)?.Mounts.All(mount => MountSources.Normalize(mount.Target) != owner.Path) == true;
+
+    /// <returns>null if the template lacks that sidecar</returns>
+    public static ContainerSpec? ContainerOf(TaskTemplate template, ImageVolumeOwner owner) =>
+        owner.Container.Length == 0 ? template.Container : template.PodContainer(owner.Container)?.Container;
 }

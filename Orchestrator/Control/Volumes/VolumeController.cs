@@ -57,7 +57,11 @@ public sealed class VolumeController : IController
         else if (WasDeletedThroughDocker(state, changeSet, volume))
             changeSet.Delete(volume);
         else if (IsLostAndDispensable(state, volume))
-            changeSet.Put(volume.AsStale());
+            changeSet.Put(volume.AsStale() with
+            {
+                Warning = $"volume {volume.DisplayName} is missing on node {volume.Hostname}, so its replica starts "
+                    + "without it",
+            });
         else if (node is not null)
             ApplyReport(changeSet, volume, node);
         // The node was removed. A record that a task needs is kept, so that the task waits instead of starting empty.

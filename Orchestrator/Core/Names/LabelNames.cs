@@ -31,6 +31,7 @@ public static class LabelNames
     // Only in API responses, among a node's engine labels or a task's labels.
     public const string DiskFull = "swarmnet.disk-full";
     public const string DiskPressure = "swarmnet.disk-pressure";
+    public const string EngineDown = "swarmnet.engine-down"; // for longer than a restart of the engine takes
     public const string MemoryPressure = "swarmnet.memory-pressure";
     public const string NetworkError = "swarmnet.network-error";
     public const string Runtime = "swarmnet.runtime";

@@ -145,9 +145,12 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         catch (RuntimeException e)
         {
             _unavailableSince ??= agent.Clock.GetTimestamp();
-            events.Unavailable(new EngineOutage(
-                agent.Clock.GetElapsedTime(_unavailableSince.Value), e.InnerException is HttpRequestException));
-            return before with { RuntimeError = e.Message };
+            var duration = agent.Clock.GetElapsedTime(_unavailableSince.Value);
+            events.Unavailable(new EngineOutage(duration, e.InnerException is HttpRequestException));
+            var labels = duration < EngineOutage.Grace
+                ? before.EngineLabels
+                : before.EngineLabels.SetItem(LabelNames.EngineDown, "true");
+            return before with { RuntimeError = e.Message, EngineLabels = labels };
         }
     }
 

@@ -75,8 +75,12 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         foreach (var (runner, task) in active)
         {
             var hasLiveSidecar = !task.PodContainerIds().All(dead.Contains);
-            if (StatusOf(task, dead.Contains(task.ContainerId), now, hasLiveSidecar) is { } status)
-                runner.Report(task, status);
+            if (StatusOf(task, dead.Contains(task.ContainerId), now, hasLiveSidecar) is not { } status)
+                continue;
+            // A program may have saved its data when the engine stopped it.
+            var volumes = task.PodContainerIds().Append(task.ContainerId).SelectMany(id => engine.CheckVolumes(id))
+                .Where(volume => task.Status.Volumes.Any(known => known.EngineName == volume.EngineName));
+            runner.Report(task, status with { Volumes = [.. volumes] });
         }
     }
 

@@ -7,6 +7,9 @@ public interface IEngineRuntime
     /// <returns>none when that cannot be determined</returns>
     IReadOnlySet<string> FindDead(IEnumerable<string> containerIds);
 
+    /// <summary>The container's image volumes as they are now. Needs no engine.</summary>
+    ImmutableArray<ImageVolume> CheckVolumes(string containerId) => [];
+
     /// <summary>Whether a shutdown or crash of the engine may have ended or removed the container.</summary>
     /// <exception cref="RuntimeException">Unavailable: the engine is down, or is shutting down</exception>
     Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct);

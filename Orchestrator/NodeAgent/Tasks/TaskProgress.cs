@@ -35,7 +35,7 @@ public static class TaskProgress
     public static TaskAndContainer ApplyReport(TaskAndContainer prior, Step.Report report)
     {
         Invariant.Require(report.Status.State >= prior.Task.Status.State, "an observed state never goes back");
-        var volumes = ReportedImageVolumes.Of(prior.Task, prior.Observed);
+        var volumes = ReportedImageVolumes.Of(prior.Task, prior.Observed, report.Status.Volumes);
         var task = prior.Task.WithStatus(volumes.IsEmpty ? report.Status : report.Status with { Volumes = volumes });
         if (report.RestartAt is not null) // ShortRuns counts the quick exits that lengthen the restart backoff
             task = task with { RestartAt = report.RestartAt, ShortRuns = report.ShortRuns ?? task.ShortRuns };

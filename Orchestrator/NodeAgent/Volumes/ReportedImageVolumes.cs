@@ -7,16 +7,18 @@ internal static class ReportedImageVolumes
 {
     /// <summary>A volume that was reported stays in the status, even if its container has vanished. A write stays too,
     /// because the evidence for some writes ends with a restart of both the container and the daemon.</summary>
-    public static ImmutableArray<ImageVolume> Of(TaskRecord task, InspectResult observed)
+    /// <param name="found">without an inspection</param>
+    public static ImmutableArray<ImageVolume> Of(
+        TaskRecord task, InspectResult observed, ImmutableArray<ImageVolume> found)
     {
         var (main, known) = ((observed as InspectResult.Present)?.Container.Volumes ?? [], task.Status.Volumes);
-        if (main.IsEmpty && observed.PodContainers is null)
+        if (main.IsEmpty && found.IsEmpty && observed.PodContainers is null)
             return known;
         var sidecars = (observed.PodContainers ?? []).Where(container =>
             task.Assignment.Template.PodContainer(container.NameInPod) is { Kind: PodContainerKind.Sidecar });
         return
         [
-            .. known.Concat(main).Concat(sidecars.SelectMany(container => container.Volumes))
+            .. known.Concat(found).Concat(main).Concat(sidecars.SelectMany(container => container.Volumes))
                 .GroupBy(volume => volume.EngineName).Select(reports => reports.MaxBy(volume => volume.IsWritten)!)
                 .Take(ImageVolumes.MaxCount),
         ];

@@ -9,7 +9,7 @@ internal static class StrandedDependents
     /// <summary>For each source service, the schedulable nodes on which such a task waits for it.</summary>
     public static ILookup<ServiceId, NodeId> NodesBySource(StateSnapshot state) => (
         from service in state.Services.Values
-        where service.Spec.Template.HasMounts() && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never
+        where state.HasMounts(service.Spec) && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never
         from source in SharedTasks.SourcesOf(service, state)
         from task in state.TasksOf(service.Id).Values.Where(state.IsUnscheduled)
         from node in DataNodesOf(state, task)

@@ -19,10 +19,13 @@ public static class DrainMoves
     {
         if (Draining.MoveRequestOf(node) is { } requested)
             return requested;
-        var revisions = state.VolumesOn(node.Id).Where(copy => KeptVolumes.MustMove(state, copy))
-            .Select(copy => KeptVolumes.ServiceOf(state, copy)!).Select(service => $"{service.Id}/{service.Revision}");
+        if (!state.VolumesOn(node.Id).Any(copy => KeptVolumes.MustMove(state, copy)))
+            return null;
+        // Stale copies count too, so that a finished move does not change the value.
+        var revisions = state.VolumesOn(node.Id).Where(copy => copy.Owner is not null)
+            .Select(copy => KeptVolumes.ServiceOf(state, copy)).Select(service => $"{service?.Id}/{service?.Revision}");
         var targets = state.Nodes.Values.Where(other => other.IsSchedulable).Select(other => other.Key);
-        return revisions.Any() ? $"kept-{StableHash.Of(string.Join(' ', revisions.Concat(targets))):x16}" : null;
+        return $"kept-{StableHash.Of(string.Join(' ', revisions.Concat(targets))):x16}";
     }
 
     /// <summary>The volumes left to move. A failed move is retried only if its target node was at fault.</summary>

@@ -41,6 +41,9 @@ public sealed record ImageVolume
 
     /// <summary>The container runs PostgreSQL, MySQL or MongoDB.</summary>
     [Key(4)] public bool IsOfDatabase { get; init; }
+
+    /// <summary>The image has files at the path, such as code.</summary>
+    [Key(5)] public bool HasImageFiles { get; init; }
 }
 
 /// <summary>The replica for which the managers keep an image's volume.</summary>
@@ -60,6 +63,9 @@ public sealed record ImageVolumeOwner
 
     /// <inheritdoc cref="ImageVolume.IsOfDatabase"/>
     [Key(4)] public bool IsDatabase { get; init; }
+
+    /// <inheritdoc cref="ImageVolume.HasImageFiles"/>
+    [Key(5)] public bool HasImageFiles { get; init; }
 
     /// <summary>Without a namespace prefix. Compose's semantics give such a volume the same name.</summary>
     public string VolumeName() =>

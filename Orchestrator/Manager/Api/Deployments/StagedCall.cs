@@ -27,7 +27,7 @@ internal sealed record StagedCall(ManagerContext Manager, DeploymentRequestDto R
 
     public string? RegistryAuth => RegistryHeader.Text(Request.RegistryAuth ?? "");
 
-    public ServiceOperations Services => new(Api, Manager);
+    public ServiceOperations Services => new(Manager);
 
     /// <summary>As in a URL, the name is not case-sensitive.</summary>
     public string Argument(string name) =>

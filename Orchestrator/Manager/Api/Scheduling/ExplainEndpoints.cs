@@ -116,7 +116,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private async Task PlanServiceAsync(HttpContext http)
     {
-        var services = new ServiceOperations(context, context.RequireManager(http));
+        var services = new ServiceOperations(context.RequireManager(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         var dto = await services.PlaceAsync(body, http.Flag(AdmissionEndpoint.SkipFlag), http.RequestAborted);
         await Respond.JsonAsync(http, dto, WireJson.Default.PlacementPlanDto);

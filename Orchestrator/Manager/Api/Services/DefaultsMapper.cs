@@ -102,7 +102,10 @@ internal static class DefaultsMapper
                 ServiceOptions.Group.Flag, $"a group with {members}", "they have one image and their own data");
         if (ServiceGroups.NeedsMembersDuringLoad(state, service))
             yield return Item("dump restore", "in place", "the members of its group may have to replicate the load");
-        if (spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst)
+        var keptPaths = KeptVolumes.Of(state, spec).Select(copy => copy.Owner!.Path).Distinct().ToList();
+        foreach (var path in keptPaths)
+            yield return Item("--mount", $"a volume of each replica at {path}", "a task has written to that VOLUME");
+        if (keptPaths.Count == 0 && spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst)
             yield return Item("--update-order", "start-first", "the service has a domain and no writable mount");
         var ownNames = spec.Template.Networks.SelectMany(joined => joined.Aliases.Prepend(spec.Name)).Distinct();
         foreach (var name in ownNames.Where(HealthCheckHosts.CalledBy(spec.Template.Container).Contains))

@@ -41,7 +41,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var comparison = new ServiceOperations(context, manager)
+        var comparison = new ServiceOperations(manager)
             .Compare(http.RouteText("id"), body, http.Flag("deploy"));
         var (spec, _, old, next) = comparison;
         var broken = ReferenceEquals(next, old)

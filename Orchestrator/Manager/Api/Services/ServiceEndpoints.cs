@@ -83,7 +83,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var services = new ServiceOperations(context, context.RequireManager(http));
+        var services = new ServiceOperations(context.RequireManager(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         var dto = await services.CreateAsync(
             body, RegistryHeader.Text(http), http.Flag("mayFinish"), http.RequestAborted);
@@ -92,7 +92,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var services = new ServiceOperations(context, context.RequireManager(http));
+        var services = new ServiceOperations(context.RequireManager(http));
         var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
         var options = ServiceUpdateOptions.Parse(http.Argument, RegistryHeader.Text(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);

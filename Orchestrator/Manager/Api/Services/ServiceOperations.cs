@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>The requests for a service, as both their routes and a deployment run them. An update or comparison
 /// completes the body in place: see <see cref="OmittedFields"/>.</summary>
-internal sealed class ServiceOperations(ApiContext context, ManagerContext manager)
+internal sealed class ServiceOperations(ManagerContext manager)
 {
     /// <param name="mayFinish">see <see cref="ServiceSpec.MayFinish"/></param>
     public async Task<ServiceCreateResponseDto> CreateAsync(
@@ -87,8 +87,6 @@ internal sealed class ServiceOperations(ApiContext context, ManagerContext manag
         var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings]);
         return ExplainMapper.ToDto(plan, warnings) with { Defaults = defaults };
     }
-
-    public ApiContext Context => context;
 
     private static ServiceSpec Complete(ServiceSpecDto body, StateSnapshot state, Service stored)
     {

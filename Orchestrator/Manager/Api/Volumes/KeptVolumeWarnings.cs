@@ -1,3 +1,4 @@
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
@@ -15,13 +16,17 @@ internal static class KeptVolumeWarnings
         var kept = KeptVolumes.Of(state, spec).ToList();
         foreach (var copy in kept.DistinctBy(copy => (copy.Owner!.Container, copy.Owner.Path)))
         {
+            var owner = copy.Owner!;
             if (old is null)
                 yield return $"{spec.Name} starts with the data that an earlier service of that name wrote to "
-                    + $"{copy.Owner!.Path}. To start empty, scale it to 0, and run swarmnet volume rm --force "
+                    + $"{owner.Path}. To start empty, scale it to 0, and run swarmnet volume rm --force "
                     + EngineNames.Arguments(copy.Name);
-            else if (spec.Update?.Order == UpdateOrder.StartFirst)
+            else if (owner is { HasImageFiles: true, IsDatabase: false } && HasOtherImage(spec, old.Spec, owner))
+                yield return $"{spec.Name} keeps its files in {owner.Path}, because its tasks have written there, and "
+                    + "does not get those of the new image. To get them instead, mount an unnamed volume there";
+            else if (spec.Update?.Order == UpdateOrder.StartFirst && !TemplateIdentity.Matches(old.Spec)(spec))
                 yield return $"the old tasks of {spec.Name} stop first, because their replacements get their data in "
-                    + $"{copy.Owner!.Path}. If that data is disposable, mount a tmpfs or an unnamed volume there";
+                    + $"{owner.Path}. If that data is disposable, mount a tmpfs or an unnamed volume there";
         }
         var unmounted = old is null ? [] : KeptVolumes.Of(state, old.Spec).Except(kept);
         foreach (var copy in unmounted.DistinctBy(copy => (copy.Owner!.Container, copy.Owner.Path)))
@@ -29,4 +34,7 @@ internal static class KeptVolumeWarnings
                 yield return $"{spec.Name} no longer mounts the data that it wrote to {copy.Owner.Path}. It is kept in "
                     + $"volume {copy.DisplayName}: to use it, mount that volume";
     }
+
+    private static bool HasOtherImage(ServiceSpec spec, ServiceSpec old, ImageVolumeOwner owner) =>
+        KeptVolumes.ContainerOf(spec.Template, owner)?.Image != KeptVolumes.ContainerOf(old.Template, owner)?.Image;
 }

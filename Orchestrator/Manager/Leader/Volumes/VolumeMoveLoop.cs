@@ -23,6 +23,9 @@ internal sealed class VolumeMoveLoop(
 
     private static readonly TableSet WatchedTables = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
 
+    private static readonly TableSet WatchedWithTasks =
+        new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services, Table.Tasks);
+
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _transferProgressed = new(clock);
     private Task _nextTransferProgress = Task.CompletedTask;
@@ -54,8 +57,13 @@ internal sealed class VolumeMoveLoop(
             return new Requeue(DowntimeInterval, OnCompletion: [_nextTransferProgress]);
         if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
             return new Requeue(PollInterval, OnCompletion: [_nextTransferProgress]);
-        return new Requeue(moves.Count > 0 ? ExpiryInterval : null, WatchedTables.IsAffectedBy);
+        // A kept image volume leaves a paused node as soon as its replica needs a new task.
+        var watched = HasPausedNodeWithKeptVolume(store.Current) ? WatchedWithTasks : WatchedTables;
+        return new Requeue(moves.Count > 0 ? ExpiryInterval : null, watched.IsAffectedBy);
     }
+
+    private static bool HasPausedNodeWithKeptVolume(StateSnapshot state) => state.Nodes.Values.Any(node =>
+        node.Spec.Availability == Availability.Pause && state.VolumesOn(node.Id).Any(copy => copy.Owner is not null));
 
     /// <summary>A drain's wait for a target node can time out without a state change, so it needs polling.</summary>
     private static bool HasWaitingDrain(StateSnapshot state) =>

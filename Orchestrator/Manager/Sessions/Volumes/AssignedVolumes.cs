@@ -55,12 +55,9 @@ internal static class AssignedVolumes
             NoCopy = true, // a task may have deleted the image's files
             Labels = owner.IsDatabase ? mount.Volume.Labels : mount.Volume.Labels.Add(StackLabels.IfDeclared, "true"),
         };
-        var target = assignment.Template.PodContainer(owner.Container)?.Container ?? assignment.Template.Container;
         return assignment with
         {
-            Template = assignment.Template.MapContainers(container => ReferenceEquals(container, target)
-                ? container with { Mounts = container.Mounts.Add(mount with { Volume = options }) }
-                : container),
+            Template = KeptVolumes.AddMount(assignment.Template, owner, mount with { Volume = options }),
         };
     }
 

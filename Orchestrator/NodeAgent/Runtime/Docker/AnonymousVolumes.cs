@@ -33,7 +33,8 @@ internal static class AnonymousVolumes
                 continue;
             var isOfDatabase = RunsDatabase(container);
             // A user who has mounted a directory inside has chosen what to keep. The rest is usually the image's code.
-            if (!isOfDatabase && container.Mounts!.Any(inner => IsInside(inner.Destination, path) && IsData(inner)))
+            if (!isOfDatabase
+                && container.Mounts!.Any(inner => IsInside(inner.Destination, path) && IsData(container, inner)))
                 continue;
             var targets = container.Mounts!.Select(inner => inner.Destination)
                 .Concat(container.HostConfig?.Tmpfs?.Keys ?? []);
@@ -53,12 +54,14 @@ internal static class AnonymousVolumes
     private static bool IsInside(string? target, string parent) =>
         MountSources.Normalize(target ?? "").StartsWith($"{parent}/", StringComparison.Ordinal);
 
-    private static bool IsData(Engine.MountPoint mount) => mount.RW && mount.Type switch
+    /// <summary>A single file, also one from a volume, is usually configuration.</summary>
+    private static bool IsData(Engine.ContainerInspectResponse container, Engine.MountPoint mount)
     {
-        "volume" => !IsAnonymous(mount),
-        "bind" => Directory.Exists(mount.Source),
-        _ => false,
-    };
+        var subpath = StatedMounts(container).FirstOrDefault(stated => stated.Target == mount.Destination)
+            ?.VolumeOptions?.Subpath;
+        return mount is { RW: true, Type: "volume" or "bind" } && !IsAnonymous(mount)
+            && !File.Exists(Path.Join(mount.Source, subpath));
+    }
 
     /// <summary>A volume from <c>--volumes-from</c> is older than the container.</summary>
     private static bool IsInherited(Engine.ContainerInspectResponse container, Engine.MountPoint mount) =>

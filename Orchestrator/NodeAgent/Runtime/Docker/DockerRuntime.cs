@@ -211,6 +211,8 @@ public sealed class DockerRuntime(
 
     public IReadOnlySet<string> FindDead(IEnumerable<string> containerIds) => _processes.FindDead(containerIds);
 
+    public ImmutableArray<ImageVolume> CheckVolumes(string containerId) => _imageVolumes.CheckNow(containerId);
+
     public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
         _shutdown.EndedWithEngineAsync(ended, ct);
 

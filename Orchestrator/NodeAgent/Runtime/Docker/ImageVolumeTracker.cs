@@ -58,11 +58,25 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
                 tracked.StartedAt = startedAt;
                 tracked.Checks = located.ConvertAll(
                     item => new VolumeWriteCheck(item.Directory, details.Created, startedAt, item.MountPoints));
-                tracked.Volumes = [.. located.Select(item => item.Volume)];
+                tracked.Volumes =
+                [
+                    .. located.Zip(
+                        tracked.Checks, (item, check) => item.Volume with { HasImageFiles = check.HasImageFiles() }),
+                ];
             }
             Check(tracked);
         }
         _added.Set();
+        return tracked.Volumes;
+    }
+
+    /// <summary>For a container that has ended while its engine does not respond.</summary>
+    public ImmutableArray<ImageVolume> CheckNow(string id)
+    {
+        if (_containers.GetValueOrDefault(id) is not { Checks: not null } tracked)
+            return [];
+        lock (tracked.Lock)
+            Check(tracked);
         return tracked.Volumes;
     }
 
