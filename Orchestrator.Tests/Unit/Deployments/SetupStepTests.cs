@@ -1,5 +1,5 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.StoredData;
+using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Tests.Unit.Deployments;
 
@@ -12,11 +12,7 @@ public sealed class SetupStepTests
     private OneShotRig _rig = null!;
 
     [SetUp]
-    public async Task StartAsync()
-    {
-        _rig = await OneShotRig.StartAsync();
-        _rig.Plane.Propose(new Transaction { Format = Formats.Current });
-    }
+    public async Task StartAsync() => _rig = await OneShotRig.StartAsync();
 
     [TearDown]
     public async Task StopAsync() => await _rig.DisposeAsync();
@@ -123,9 +119,10 @@ public sealed class SetupStepTests
     [Test]
     public async Task No_service_is_marked_while_a_manager_of_the_previous_release_remains()
     {
-        await using var mixed = await OneShotRig.StartAsync();
-        await mixed.DeployAsync(File(1));
-        Assert.That(mixed.Migration.Spec.MayFinish, Is.False);
+        await using var mixed = await ApiHost.StartManagerAsync();
+        Assert.That(mixed.State.AllowsNewFields(), Is.False);
+        await mixed.PostAsync("/services/create?mayFinish=true", """{"Name":"seed","TaskTemplate":{"ContainerSpec":{"Image":"app"}}}""");
+        Assert.That(mixed.State.ServiceNamed("seed")!.Spec.MayFinish, Is.False);
     }
 
     [Test]
