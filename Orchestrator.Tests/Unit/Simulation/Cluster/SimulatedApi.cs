@@ -39,7 +39,7 @@ internal sealed class SimulatedApi(SimulatedCluster cluster)
         var proposer = new Proposer(manager);
         var context = new ManagerContext(manager.Store, proposer, new FakeGroup(), null!, manager.Clock, cluster.Ids)
         {
-            Stats = null!, Streams = null!,
+            Stats = null!, Streams = new UnreachableNodes(),
         };
         if (space is not null)
             context = context.For(new DefaultHttpContext { User = Caller.Local.In(Namespaces.FromStored(space)) });

@@ -43,9 +43,8 @@ internal sealed class PathSearch
         ManagerContext manager, List<string> paths, CancellationToken ct)
     {
         if (paths.FindAll(path => !_known.ContainsKey(path)) is [_, ..] unknown)
-            await Parallel.ForEachAsync(
-                unknown, new ParallelOptions { MaxDegreeOfParallelism = MaxParallelPaths, CancellationToken = ct },
-                async (path, _) => _known[path] = await ExamineAsync(manager, [path], ct));
+            await ForEachAsync(
+                unknown, MaxParallelPaths, async path => _known[path] = await ExamineAsync(manager, [path], ct));
         return paths.ToDictionary(path => path, path => _known[path]);
     }
 
@@ -55,16 +54,28 @@ internal sealed class PathSearch
         using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);
         var request = new PathStreamRequest { Paths = paths };
         var reports = new ConcurrentDictionary<NodeId, PathReport>();
-        await Parallel.ForEachAsync(
-            manager.State.Nodes.Values.Where(node => node.IsReady && !_silent.ContainsKey(node.Id)),
-            new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
-            async (node, _) =>
+        await ForEachAsync(
+            manager.State.Nodes.Values.Where(node => node.IsReady && !_silent.ContainsKey(node.Id)), MaxParallel,
+            async node =>
             {
                 if (await NodePaths.QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
                     reports[node.Id] = report;
                 else if (lifetime.Token.IsCancellationRequested)
                     _silent[node.Id] = true;
             });
+        ct.ThrowIfCancellationRequested();
         return new(reports);
+    }
+
+    /// <summary>Unlike <see cref="Parallel"/>, it stays on the caller's thread until it has to wait, as every write
+    /// must in a deterministic simulation.</summary>
+    private static Task ForEachAsync<T>(IEnumerable<T> items, int maxParallel, Func<T, Task> run)
+    {
+        var remaining = new ConcurrentQueue<T>(items);
+        return Task.WhenAll(Enumerable.Range(0, maxParallel).Select(async _ =>
+        {
+            while (remaining.TryDequeue(out var item))
+                await run(item);
+        }));
     }
 }
