@@ -11,6 +11,7 @@ public sealed class VolumeIdentityFileTests
         Id = "0123456789abcdef", Name = "data", StoredDataId = "fedcba9876543210", Generation = 1_900_000_000_000, IsPerNode = true,
         Slots = ["db.1", "db.2"], Signature = new('a', 32), IsStale = true,
         Successor = new() { Id = "00112233aabbccdd", Generation = 1_900_000_000_001, Signature = new('b', 32) },
+        Owner = new() { Service = "db", Slot = 1, Path = "/my data", IsDatabase = true }, RestoreId = "restore",
     };
 
     [Test]

@@ -221,6 +221,20 @@ public sealed class AbsolutePathTests
     }
 
     [Test]
+    public async Task A_new_constraint_does_not_take_a_first_task_that_is_still_starting_from_its_path()
+    {
+        _shop.RunsTasks = false;
+        await _shop.SucceedAsync($"{Create} {Bind} app");
+        _shop.Cluster.Plane.Settle();
+        var first = _shop.Cluster.Plane.Wanted(_shop.IdOf("db")).Single();
+        _shop.Cluster.Report(first, TaskState.Starting);
+
+        await _shop.SucceedAsync("service update -d --constraint-add node.id!=c shop_db");
+        _shop.Cluster.Plane.Settle();
+        Assert.That(_shop.Cluster.State.Tasks.Values.Select(task => task.NodeId?.Value), Has.None.EqualTo("a").And.None.EqualTo("b"));
+    }
+
+    [Test]
     public async Task A_path_is_bound_if_no_node_responds()
     {
         _shop.Host.Context.Manager = _shop.Host.Context.Manager! with { Streams = new UnreachableNodes() };

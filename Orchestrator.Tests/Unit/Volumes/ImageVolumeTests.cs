@@ -1,12 +1,18 @@
+using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
+using Orchestrator.Manager.Sessions.Volumes;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -386,6 +392,151 @@ internal sealed class ImageVolumeTests
         Assert.That(new BackupCatalog(State).VolumesOf(policy), Is.EqualTo(expected));
         var group = RunGroups.Create(State, BackupScheduler.NewRun(policy, "files", "run", Cluster.Plane.Now), Cluster.Plane.Now);
         Assert.That(group.Select(run => run.Volume), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public void It_stays_linked_with_the_named_volume_of_its_backups_after_a_reset()
+    {
+        CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
+        Cluster.Scale(_app, 0);
+        Cluster.Write(Name, writes => writes.Reset());
+
+        var siblings = new VolumeSiblings(State, "");
+        Assert.That(siblings.AreLinkedByImage("files", Name) && siblings.AreLinkedByImage(Name, "files"));
+        Assert.That(siblings.AreLinkedByImage("files", "other.data-1"), Is.False);
+
+        Cluster.Plane.Apply(Change.Create(Policy(isDump: false)));
+        Cluster.Remove(_app);
+        Assert.That(new BackupCatalog(State).PolicyOf("", Name), Is.Not.Null);
+    }
+
+    [Test]
+    public void A_task_that_runs_without_a_copy_is_replaced_when_a_user_activates_that_copy()
+    {
+        var data = CreateAndWrite();
+        var kept = State.Volumes.Values.Single();
+        Cluster.Set(NodeState.Down, "a");
+        Cluster.Set(NodeState.Ready, "a");
+        Cluster.AddToEngine("a", kept.EngineName, kept.Id);
+
+        Cluster.Write(Name, writes => writes.ResetTo(State.Nodes["a"], kept.EngineName));
+        Assert.That(Data, Is.EqualTo(data));
+    }
+
+    [Test]
+    public void A_restored_state_from_before_the_first_write_returns_to_the_data()
+    {
+        Create();
+        var backup = new ArrayBufferWriter<byte>();
+        Cluster.Plane.Store.CaptureSnapshot()(backup);
+        Cluster.Update(_app);
+        Write(Running);
+        var (data, node) = (Data, State.Node(Running.NodeId)!);
+        var update = VolumeIdentities.UpdatesFor(State, node.Id, node.Description).Single();
+
+        Cluster.Plane.Store.ReadSnapshot(State.Index, backup.WrittenMemory)();
+        Cluster.Plane.ChangeLeader();
+        ReportIdentity(node.Key, update.Volume.EngineName, update.Identity);
+        Assert.That((Data, Problems.Length), Is.EqualTo((data, 0)));
+    }
+
+    [TestCase(true), TestCase(false, Description = "a node cannot make its own data current")]
+    public void A_written_volume_of_a_task_that_the_managers_have_lost_is_kept_and_named(bool isStale)
+    {
+        Create();
+        var volume = new ImageVolume { Path = "/data", EngineName = new('f', 64), IsWritten = true };
+        var task = TaskRecord.New(Cluster.AssignmentOf(Running));
+        var stopped = new ContainerObservation("container", task.TaskId, ContainerState.Exited) { Volumes = [volume] };
+        Assert.That(UnrecordedVolumes.MayExist(task));
+
+        ReportIdentity("b", volume.EngineName, UnrecordedVolumes.Of(task, stopped).Single().Identity with { IsStale = isStale });
+        Assert.That(Cluster.Copies, Is.EqualTo(new[] { $"{Name} b stale" }));
+        Assert.That(Problems, Has.One.Contain($"--copy {volume.EngineName} {Name}"));
+    }
+
+    [Test]
+    public void A_node_starts_no_task_on_the_volume_of_a_predecessor_that_still_runs()
+    {
+        CreateAndWrite();
+        var old = TaskRecord.New(Cluster.AssignmentOf(Running)) with { Status = Running.Status };
+        Cluster.Update(_app);
+        var next = Cluster.AssignmentOf(Running);
+
+        Assert.That(StrayTasks.BlockStart([new(old, InspectResult.Unknown)], next));
+        var ended = old with { Status = old.Status with { State = TaskState.Shutdown } };
+        Assert.That(StrayTasks.BlockStart([new(ended, InspectResult.Absent)], next), Is.False);
+    }
+
+    [Test]
+    public void A_node_does_not_hand_over_to_a_task_that_lacks_its_predecessors_data([Values] bool isWritten)
+    {
+        Create();
+        var assignment = Cluster.AssignmentOf(Running);
+        var volumes = Running.Status.Volumes.Select(volume => volume with { IsWritten = isWritten });
+        var old = TaskRecord.New(assignment) with { Status = new() { State = TaskState.Shutdown, Volumes = [.. volumes] } };
+        var next = TaskRecord.New(assignment with { TaskId = new("next"), Desired = TaskState.Ready, StartsAfter = old.TaskId });
+
+        Assert.That(next.AfterPredecessor(old).Assignment.Desired, Is.EqualTo(isWritten ? TaskState.Ready : TaskState.Running));
+    }
+
+    [Test]
+    public void An_old_task_does_not_continue_without_the_data_of_a_replacement_that_has_failed()
+    {
+        Create(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst } });
+        var old = Running;
+        Cluster.Plane.UpdateService(_app, same => same, template: true);
+        Cluster.Plane.Settle();
+        var next = Cluster.Plane.Wanted(_app).Single(task => task.Id != old.Id);
+        Observe(next, TaskState.Ready);
+        _written.Add(_mounted[next.Id]);
+
+        Cluster.Report(next, TaskState.Complete);
+        Assert.That(State.Task(old.Id)!.Eviction?.Cause, Is.EqualTo(StopCause.OutdatedCopy));
+    }
+
+    [Test]
+    public void A_task_that_was_placed_without_knowing_the_copy_is_evicted_before_it_starts()
+    {
+        CreateAndWrite();
+        var misplaced = Running with
+        {
+            Id = new("misplaced"), Meta = ObjectMeta.New(Cluster.Plane.Now), NodeId = new("b"), RunningSince = null,
+            Status = new() { State = TaskState.Assigned },
+        };
+        Cluster.Plane.Apply(Change.Create(misplaced));
+
+        Cluster.Report(State.Task(misplaced.Id)!, TaskState.Preparing);
+        Assert.That(State.Task(misplaced.Id)!.Eviction?.Cause, Is.EqualTo(StopCause.OutdatedCopy));
+    }
+
+    [Test]
+    public void A_snapshot_names_the_replica_of_its_volume()
+    {
+        CreateAndWrite();
+        var (copy, run) = (State.Volumes.Values.Single(), BackupScheduler.NewRun(Policy(isDump: false), Name, "run", Cluster.Plane.Now));
+        var snapshot = new ResticSnapshot { Id = "snapshot", Tags = SnapshotNames.TagsOf(run, State.Cluster!, copy, [run]) };
+
+        Assert.That(SnapshotNames.ReplicaOf(snapshot, Name), Is.EqualTo(copy.Owner));
+        Assert.That(SnapshotNames.ReplicaOf(snapshot, "other"), Is.Null);
+    }
+
+    [Test]
+    public void The_volume_of_a_global_task_stays_on_its_node()
+    {
+        Create(spec => spec with { Mode = new() { Kind = ModeKind.Global } });
+        Write(Cluster.Plane.Running(_app).Single(task => task.NodeId == new NodeId("a")));
+        Cluster.Set(Availability.Drain, "a");
+
+        var refusal = Assert.Throws<StorageException>(
+            () => _ = MoveRequests.Start(State, "app.data", null, State.Nodes["b"], "move", Cluster.Plane.Now));
+        Assert.That(refusal.Message, Does.Contain("cannot change nodes"));
+    }
+
+    private void ReportIdentity(string node, string engineName, VolumeIdentity identity)
+    {
+        var inventory = new VolumeInventory { Volumes = [new() { Name = engineName, Id = identity.Id, IsLocal = true, Identity = identity }] };
+        Cluster.Report(node, _ => VolumeIdentities.ToStore(State, new(node), inventory));
+        Cluster.Run();
     }
 
     private BackupPolicy Policy(bool isDump) => new()

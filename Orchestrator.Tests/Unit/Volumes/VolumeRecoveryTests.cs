@@ -510,6 +510,29 @@ public sealed class VolumeRecoveryTests
         Assert.That(ResolvedVolume.From(_disks["a"].Volumes, "data").Rejection, Does.Contain("stale"));
     }
 
+    [Test]
+    public void A_failed_load_returns_to_a_newer_copy_that_was_reported_meanwhile()
+    {
+        SwitchTo("b");
+        var newest = Current;
+        StoreIdentities("b");
+        Restore(_backup);
+        _cluster.Plane.Advance(TimeSpan.FromHours(1));
+        var draft = new VolumeChangeSet(State, _cluster.Plane.Now);
+        var hold = new VolumeLock { Table = Table.BackupRuns, Operation = "load", Reason = "being restored" };
+        DumpCutover.Begin(draft, VolumeCutover.Begin(draft, "data", State.Nodes["a"], hold), Current, isCreated: false);
+        _cluster.Plane.Apply([.. draft.Changes]);
+
+        _cluster.Plane.ChangeNode("b", node => NodeChanges.Connected(node, _disks["b"], "", _cluster.Plane.Now, State) ?? node);
+        _cluster.Plane.Apply([.. new VolumeRecovery(State, State.Nodes["b"], _cluster.Plane.Now).Decide()]);
+        Assert.That(new InUse(State).Volumes.RejectionFor(State.Nodes["b"], newest.EngineName), Does.Contain("being restored"));
+
+        draft = new VolumeChangeSet(State, _cluster.Plane.Now);
+        _ = DumpCutover.Undo(State, draft, [Current], keepsCopies: false, _cluster.Plane.Now);
+        _cluster.Plane.Apply([.. draft.Changes]);
+        Assert.That(Current.Key, Is.EqualTo(newest.Key));
+    }
+
     private void AssertRunsOn(Volume copy)
     {
         Assert.That((Current.Key, Current.LineageId), Is.EqualTo((copy.Key, copy.LineageId)));

@@ -52,7 +52,8 @@ public sealed class BackupCatalog(StateSnapshot state)
             ? VolumeMounts.Of(service.Spec, service.Id, owner.Slot).Where(mount => !mount.Mount.ReadOnly)
                 .Select(mount => mount.Name)
             : state.VolumesOn(copy.NodeId) // a removed service may be deployed again
-                .Where(other => other.Namespace == copy.Namespace && other.Slots.Intersect(copy.Slots).Any())
+                .Where(other => other.Namespace == copy.Namespace)
+                .Where(other => other.Slots.Contains($"{owner.Service}.{owner.Slot}")) // a stale copy has no slots
                 .Select(other => other.Name);
         return named.Select(name => StatedPolicyOf(copy.Namespace, EngineNames.DisplayName(name)))
             .FirstOrDefault(policy => policy is { Settings.Command.IsEmpty: true });

@@ -42,8 +42,12 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         if (state.Node(run.NodeId!.Value) is not { } node)
             return changes.Fail("the node was removed");
         foreach (var member in members.SelectMany(member => member.PerVolume()))
-            VolumeCutover.Begin(
-                changes.Volumes, EngineNames.Of(member.Namespace, member.Volume), node, RunChangeSet.LockOf(member));
+        {
+            var name = EngineNames.Of(member.Namespace, member.Volume);
+            var copy = VolumeCutover.Begin(changes.Volumes, name, node, RunChangeSet.LockOf(member));
+            if (copy.Owner is null && member.Owner is { } owner && ImageVolumes.IsOwnerOf(name, owner))
+                changes.Volumes.Put(copy with { Owner = owner });
+        }
         // The chosen snapshot may have changed the run's kind, and a group has been queued again.
         return changes.Enter(members[0].PhaseAfter(BackupPhase.Preparing), members);
     }
@@ -70,9 +74,10 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
 
     private ImmutableArray<Change> CutOverToRestoredFiles()
     {
-        foreach (var member in changes.Runs)
-            VolumeCutover.Complete(changes.Volumes, changes.NewCopyOf(member)!, changes.ActiveCopies(member));
-        return EndRestore(changes.Runs);
+        var restored = Array.ConvertAll(changes.Runs, member =>
+            VolumeCutover.Complete(changes.Volumes, changes.NewCopyOf(member)!, changes.ActiveCopies(member)));
+        var evictions = restored.SelectMany(copy => KeptVolumeEvictions.For(state, copy, now));
+        return [.. EndRestore(changes.Runs).UnionBy(evictions, change => (change.Table, change.Key))];
     }
 
     /// <summary>Continues without the other volumes that the node could not copy, as on a full disk. A failure would

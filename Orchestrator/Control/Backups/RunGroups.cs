@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Forms consistency groups, like a Kubernetes VolumeGroupSnapshot. Sibling volumes, which the same tasks
@@ -32,7 +34,10 @@ public static class RunGroups
         // Read the earlier groups from the restic repository: a restored cluster state lacks the most recent runs.
         var newestSnapshots = included.Select(history.DefaultSnapshotOf).OfType<ResticSnapshot>();
         var includedLastTime = newestSnapshots.SelectMany(SnapshotNames.SiblingsOf).ToArray();
-        var related = included.SelectMany(siblings.Of);
+        // Only a database is certain to write its image's volume again, so that later backups can succeed.
+        var related = included.SelectMany(siblings.Of).Concat(includedLastTime.Where(name =>
+            state.CopiesOf(EngineNames.Of(ns, name)).Any(copy => copy.Owner is { IsDatabase: true })
+            && included.Any(other => siblings.AreLinkedByImage(name, other))));
         if (!included.Any(IsMounted)) // the service was removed, so no spec defines the siblings
             related = related.Concat(includedLastTime.Where(name => !IsMounted(name)));
         return related.Except(included).FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Upgrades;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Extends a restore to the siblings of its volume. A backup stops a task once, and saves all volumes that the
@@ -22,8 +24,9 @@ internal sealed class SiblingRestores(
         if (SnapshotNames.HasUnlistedSiblings(snapshot))
             throw Error("its tags do not name all of them");
         var stillSiblings = _current.Transitive(run.Volume, SavedSiblings.ToArray().Contains); // and their siblings
-        var withoutService = SavedSiblings.Where(name => IsLinkedOnlyBySnapshot(name) && SnapshotOf(name) is not null);
-        return [.. stillSiblings.Union(withoutService).Select(NewRun)];
+        var unmounted = SavedSiblings.Where(name => SnapshotOf(name) is not null
+            && (IsLinkedOnlyBySnapshot(name) || _current.AreLinkedByImage(run.Volume, name)));
+        return [.. stillSiblings.Union(unmounted).Select(NewRun)];
     }
 
     /// <summary>Warns about the related volumes that neither this restore nor another one includes.</summary>
@@ -75,7 +78,7 @@ internal sealed class SiblingRestores(
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id, LineageId = lineageId,
-            SnapshotAt = match.Time,
+            SnapshotAt = match.Time, Owner = state.AllowsNewFields() ? SnapshotNames.ReplicaOf(match, volume) : null,
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }

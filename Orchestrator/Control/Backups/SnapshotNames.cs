@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 
 namespace Orchestrator.Control.Backups;
 
@@ -23,6 +24,7 @@ public static class SnapshotNames
     private const string LineageIdPrefix = "lineage=";
     private const string ReplacesPrefix = "replaces="; // names the good lineage, which other data has replaced
     private const string SiblingPrefix = "with=";
+    private const string ReplicaPrefix = "replica="; // the owner of an image's volume, in hexadecimal
     private const string AcceptedTag = "accepted";
     private const string SafetySnapshotTag = "before-restore";
     private const string ImagePrefix = "image=";
@@ -63,6 +65,8 @@ public static class SnapshotNames
             tags.Add(LineageIdPrefix + copy.LineageId);
         if (copy is not null && copy.LineageId != run.LineageId)
             tags.Add(ReplacesPrefix + run.LineageId);
+        if (copy?.Owner is { } owner)
+            tags.Add(ReplicaPrefix + Convert.ToHexStringLower(Encoding.UTF8.GetBytes(owner.ToText())));
         if (run.AcceptsData) // --accept
             tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
@@ -94,6 +98,13 @@ public static class SnapshotNames
 
     /// <summary>The other volumes of the snapshot's consistency group, without namespace prefixes.</summary>
     public static IEnumerable<string> SiblingsOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SiblingPrefix);
+
+    /// <summary>The replica that mounts the restored volume, even if the cluster has no record of it.</summary>
+    /// <returns>null unless the snapshot is of an image's volume with this name</returns>
+    public static ImageVolumeOwner? ReplicaOf(ResticSnapshot snapshot, string volume) =>
+        ValuesOf(snapshot, ReplicaPrefix).FirstOrDefault(hex => hex.Length % 2 == 0 && hex.All(char.IsAsciiHexDigit))
+            is { } tag && ImageVolumeOwner.FromText(Encoding.UTF8.GetString(Convert.FromHexString(tag))) is { } owner
+        && ImageVolumes.IsOwnerOf(volume, owner) ? owner : null;
 
     /// <summary>Whether the group is larger than its sibling tags imply, as after a tag was removed.</summary>
     public static bool HasUnlistedSiblings(ResticSnapshot snapshot) =>

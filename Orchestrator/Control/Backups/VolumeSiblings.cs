@@ -46,6 +46,15 @@ public sealed class VolumeSiblings(StateSnapshot state, string ns)
         && BackupCatalog.ActiveCopies(state, ns, name) is [{ IsCreated: true } other]
         && other.NodeId == copy.NodeId);
 
+    /// <summary>For two volumes that were saved together: one is the volume of an image, which has no active copy and
+    /// so no mount, and its service still mounts the other.</summary>
+    public bool AreLinkedByImage(string first, string second) =>
+        IsOfImageOf(first, second) || IsOfImageOf(second, first);
+
+    private bool IsOfImageOf(string image, string named) => !IsMounted(image) && ServicesOf(named).Any(service =>
+        image.StartsWith($"{service.Spec.Name}.", StringComparison.Ordinal) && KeptVolumes.ApplyTo(state, service.Spec)
+        && state.CopiesOf(EngineNames.Of(ns, image)).All(copy => copy is { Owner: not null, IsActive: false }));
+
     private bool IsMounted(string volume) => _replicas.Of(volume).Any();
 
     /// <summary>The volumes of a removed service remain siblings, because the service may be deployed again.</summary>

@@ -18,11 +18,14 @@ internal sealed class ActiveCopyMerger(
         var conflicting = changeSet.CopiesOf(copy.Name)
             .Where(stored => stored.Id == copy.Id || SameLocation(stored, copy) || CannotBothBeActive(stored, copy))
             .ToArray();
+        if (Array.Find(conflicting, DumpLoads.IsLoading) is { } loading && TryKeepAsEarlier(copy, loading, conflicting))
+            return;
         if (IsSuperseded(copy, conflicting))
         {
             // Without a record, the copy would outlive a removal of the volume, and then become its active copy.
             if (!conflicting.Any(stored => stored.Id == copy.Id || SameLocation(stored, copy)))
-                changeSet.PutKeepingGeneration(copy.AsStale().WithGeneration(copy.Generation + 1));
+                changeSet.PutKeepingGeneration(KeptVolumes.Recovered(
+                    copy.AsStale().WithGeneration(copy.Generation + 1), changeSet.CopiesOf(copy.Name)));
             return;
         }
         foreach (var stored in conflicting)
@@ -30,6 +33,9 @@ internal sealed class ActiveCopyMerger(
                 TakeOverReplicas(stored, copy);
             else
                 Replace(stored, copy);
+        if (conflicting.All(stored => stored.Id != copy.Id))
+            foreach (var change in KeptVolumeEvictions.For(state, copy, now))
+                evictions.TryAdd(change.Key, change);
         var inheritedSlots = conflicting.Where(old => !IsFailoverSourceOf(old, copy)).SelectMany(old => old.Slots);
         var existing = Array.Find(conflicting, stored => SameLocation(stored, copy));
         changeSet.PutKeepingGeneration(copy with
@@ -42,6 +48,21 @@ internal sealed class ActiveCopyMerger(
                 : $"volume {copy.DisplayName} now uses Docker volume {copy.EngineName} on "
                     + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
+    }
+
+    /// <summary>The load of a dump may still fail. The newest of the other copies is locked as the one to return to.
+    /// </summary>
+    private bool TryKeepAsEarlier(Volume copy, Volume loading, Volume[] conflicting)
+    {
+        var earlier = DumpCutover.EarlierCopyOf(changeSet, loading);
+        Volume[] others = [.. conflicting.Where(stored => stored.Key != loading.Key).Append(earlier).OfType<Volume>()];
+        if (copy.Key == loading.Key || copy.Generation > loading.Generation || IsSuperseded(copy, others))
+            return false;
+        if (earlier is not null && !SameLocation(earlier, copy))
+            changeSet.PutKeepingGeneration(earlier.WithGeneration(copy.Generation) with { Lock = null });
+        var existing = Array.Find(conflicting, stored => SameLocation(stored, copy));
+        changeSet.PutKeepingGeneration(copy.AsStale() with { Meta = existing?.Meta ?? copy.Meta, Lock = loading.Lock });
+        return true;
     }
 
     /// <summary>Whether the records show that the copy was replaced, removed or reset after it became active.</summary>
@@ -86,7 +107,8 @@ internal sealed class ActiveCopyMerger(
         if (stored.Id == copy.Id)
             changeSet.Delete(stored); // it is this copy's old record, from before its host got a new node ID
         else
-            changeSet.PutKeepingGeneration(stored.AsStale().WithGeneration(copy.Generation));
+            changeSet.PutKeepingGeneration(
+                KeptVolumes.Recovered(stored.AsStale().WithGeneration(copy.Generation), [copy]));
     }
 
     private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)

@@ -86,6 +86,6 @@ internal static class DumpCutover
     private static Volume Reactivated(Volume earlier, Volume failed) =>
         earlier with { IsStale = false, Slots = failed.Slots, Lock = null };
 
-    private static Volume? EarlierCopyOf(VolumeChangeSet changeSet, Volume loading) =>
+    public static Volume? EarlierCopyOf(VolumeChangeSet changeSet, Volume loading) =>
         changeSet.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Lock.IsLoading: true });
 }

@@ -70,9 +70,16 @@ public static class HostPathPins
     {
         var spec = state.SpecOf(task);
         var record = WithPendingChange(state.Placements[KeyOf(spec)]);
-        if (record.Pin is not { } pin || !task.IsDesiredToRun() || state.Node(task.NodeId) is not { } node)
+        if (record.Pin is not { } pin || state.Node(task.NodeId) is not { } node)
             return;
-        if (VolumeMounts.HasRun(task))
+        if (!task.IsDesiredToRun())
+        {
+            // A first task that is stopped before it is healthy has written too.
+            var hasStarted = VolumeMounts.HasRun(task) || task.Status.Container?.ExitCode is not null;
+            if (hasStarted && IsWritableGuess(pin) && pin.NodeId == node.Id && Of(state, spec) is not null)
+                changed[record.Key] = record with { Pin = pin.ConfirmedOn(node) };
+        }
+        else if (VolumeMounts.HasRun(task))
         {
             // A confirmed pin changes only with volume failover, where it follows the task to its new node.
             var mayChange = !pin.IsConfirmed || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
@@ -90,6 +97,13 @@ public static class HostPathPins
         PlacementRecord WithPendingChange(PlacementRecord stored) =>
             changed.TryGetValue(stored.Key, out var pending) ? pending : stored;
     }
+
+    /// <summary>Whether a task may be writing on the node of an unconfirmed pin. Its status will decide.</summary>
+    internal static bool MayBeWritten(StateSnapshot state, ServiceSpec spec, HostPathPin pin) =>
+        IsWritableGuess(pin) && state.TasksOn(pin.NodeId).Values
+            .Any(task => WriterGate.MayRun(task) && KeyOf(state.SpecOf(task)) == KeyOf(spec));
+
+    private static bool IsWritableGuess(HostPathPin pin) => !pin.IsConfirmed && pin.Paths.Any(path => path.IsWritable);
 
     private static bool IsRejectedForMissingPath(ServiceTask task, HostPathPin pin) =>
         task.Status.State == TaskState.Rejected && task.NodeId == pin.NodeId

@@ -19,7 +19,10 @@ internal sealed class ImageVolumeReports(
                 continue;
             var applies = KeptVolumes.ApplyTo(state, state.SpecOf(task));
             if (applies)
+            {
+                EvictIfMisplaced(task);
                 CompleteFailover(task);
+            }
             foreach (var volume in task.Status.Volumes)
                 Apply(tasks[task.Key], volume, node, applies);
         }
@@ -30,6 +33,19 @@ internal sealed class ImageVolumeReports(
 
     private static bool IsCurrent(ServiceTask task) => task.IsDesiredToRun()
         && task.Eviction is not { IsGraceful: false } && task.Status.State is TaskState.Starting or TaskState.Running;
+
+    /// <summary>A task that was created and placed while a copy was being recorded has not seen that copy.</summary>
+    private void EvictIfMisplaced(ServiceTask task)
+    {
+        if (task is not { PinnedNode: null, Status.State: <= TaskState.Ready, Eviction: null } || !task.IsDesiredToRun()
+            || state.Service(task.ServiceId) is not { } service)
+            return;
+        if (KeptVolumes.Of(state, state.SpecOf(task), task.Slot).FirstOrDefault(IsNeededElsewhere) is { } missed)
+            Evict(task, missed);
+
+        bool IsNeededElsewhere(Volume copy) =>
+            copy.NodeId != task.NodeId && !KeptVolumes.MayLeaveBehind(state, service, copy);
+    }
 
     /// <summary>A copy stays with its replica until that has started elsewhere, because its node may return.</summary>
     private void CompleteFailover(ServiceTask task)
@@ -50,11 +66,7 @@ internal sealed class ImageVolumeReports(
     private void Apply(ServiceTask task, ImageVolume volume, Node node, bool applies)
     {
         var spec = state.SpecOf(task);
-        var owner = new ImageVolumeOwner
-        {
-            Service = spec.Name, Slot = task.Slot, Container = volume.Container, Path = volume.Path,
-            IsDatabase = volume.IsOfDatabase, HasImageFiles = volume.HasImageFiles,
-        };
+        var owner = volume.OwnerIn(spec.Name, task.Slot);
         var name = EngineNames.Of(spec.Namespace, owner.VolumeName());
         var active = volumes.CopiesOf(name)
             .FirstOrDefault(copy => copy.IsActive && (task.PinnedNode is null || copy.NodeId == node.Id));
@@ -71,7 +83,11 @@ internal sealed class ImageVolumeReports(
         if (active is { Owner: null })
             active = volumes.Put(active with { Owner = owner });
         if (isRecorded)
+        {
+            if (active?.EngineName == volume.EngineName && !IsCurrent(task))
+                EvictReplica(task, active, other => HasOwnVolumeAt(other, volume));
             return;
+        }
         if (active is not null && IsCurrent(task))
             Evict(task, active);
         if (!volume.IsWritten)
@@ -88,8 +104,13 @@ internal sealed class ImageVolumeReports(
                 copy.AsStale().WithGeneration(active.Generation - 1) with { Warning = NotMerged(copy, task) });
             return;
         }
-        EvictReplica(task, volumes.Put(copy), other => other.Meta.CreatedAt >= task.Meta.CreatedAt);
+        // An older task keeps serving until this one has taken over, but not if this one is stopped instead.
+        EvictReplica(task, volumes.Put(copy), other => other.Meta.CreatedAt >= task.Meta.CreatedAt
+            || (!IsCurrent(task) && HasOwnVolumeAt(other, volume)));
     }
+
+    private static bool HasOwnVolumeAt(ServiceTask task, ImageVolume volume) =>
+        task.Status.Volumes.Any(own => own.Path == volume.Path && own.Container == volume.Container);
 
     /// <summary>Evicts other tasks of the replica, also in a later service of the same name. A task without a node is
     /// only written again, which rejects a concurrent placement that has not seen the copy.</summary>
@@ -110,8 +131,7 @@ internal sealed class ImageVolumeReports(
     }
 
     private void Evict(ServiceTask task, Volume copy) => tasks[task.Key] =
-        StopPermit.Unconditional(StopCause.OutdatedCopy, now)
-            .Evict(task, $"it does not have the current data of its replica in {copy.Owner!.Path}");
+        StopPermit.Unconditional(StopCause.OutdatedCopy, now).Evict(task, KeptVolumeEvictions.ReasonFor(copy.Owner!));
 
     private string LeftBehind(Volume copy, ServiceTask task) =>
         $"task {state.NameOf(task)} has started on node {state.Node(task.NodeId)!.Description.Hostname} without its "

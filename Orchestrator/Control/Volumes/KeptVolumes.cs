@@ -92,6 +92,19 @@ public static class KeptVolumes
     public static bool WasLeftBehind(Volume copy) =>
         copy is { Owner: not null, IsStale: true, IsIncomplete: false, RemovalId: "", Warning.Length: > 0 };
 
+    /// <summary>A restored state does not show why a copy became stale. If it has other data than the active copies,
+    /// the user must learn of it.</summary>
+    /// <param name="others">the other copies of the volume</param>
+    internal static Volume Recovered(Volume stale, IEnumerable<Volume> others) =>
+        stale is { Owner: { } owner, IsIncomplete: false }
+        && !others.Any(other => other.IsActive && other.LineageId == stale.LineageId)
+            ? stale with
+            {
+                Warning = $"a task of {owner.Service} has written to {owner.Path}, and the managers have learned of "
+                    + $"that only later. The data is kept in volume {stale.DisplayName} on node {stale.Hostname}",
+            }
+            : stale;
+
     /// <returns>the service whose next task mounts the copy without stating it; null if there is none</returns>
     public static Service? KeeperOf(StateSnapshot state, Volume copy) =>
         copy.Owner is { } owner && ServiceOf(state, copy) is { } service
@@ -122,7 +135,7 @@ public static class KeptVolumes
     private static IEnumerable<Volume> Mounted(StateSnapshot state, ServiceSpec spec, IEnumerable<Volume> copies) =>
         copies.Any() && ApplyTo(state, spec) ? copies.Where(copy => IsUncovered(spec.Template, copy.Owner!)) : [];
 
-    private static bool IsUncovered(TaskTemplate template, ImageVolumeOwner owner) =>
+    internal static bool IsUncovered(TaskTemplate template, ImageVolumeOwner owner) =>
         ContainerOf(template, owner)?.Mounts.All(mount => MountSources.Normalize(mount.Target) != owner.Path) == true;
 
     /// <returns>null if the template lacks that sidecar</returns>

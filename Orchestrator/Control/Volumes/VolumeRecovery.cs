@@ -32,8 +32,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             if (MayBeFromRecoveryDrill(volume.Identity!))
                 copy = copy.AsStale();
             else if (volume.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
-                MergeSuccessor(successor.ToIdentity(copy.Name));
-            Merge(copy);
+                MergeSuccessor(successor.ToIdentity(copy.Name) with { Owner = copy.Owner });
+            Merge(copy, volume.Identity!);
         }
         return [.. _changeSet.Changes, .. _evictions.Values];
     }
@@ -56,9 +56,11 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         _changeSet.New(identity.Name, host, idSeed: "") with // no seed is needed, because the ID is overwritten
         {
             Id = identity.Id, EngineName = dockerVolume.Name, StoredDataId = identity.StoredDataId,
-            Slots = identity.Slots, StoredGeneration = identity.Generation, IsStale = identity.IsStale,
+            Slots = identity.Slots, StoredGeneration = Math.Max(identity.Generation, 1), IsStale = identity.IsStale,
             IsPerNode = identity.IsPerNode, IsIncomplete = identity.IsIncomplete, IsCreated = true,
             IsLabelled = dockerVolume.Id == identity.Id, // the Docker volume has a label with the copy's ID
+            Owner = identity.Owner ?? _changeSet.CopiesOf(identity.Name).Select(copy => copy.Owner)
+                .FirstOrDefault(owner => owner is not null),
         };
 
     private bool IsBeingRemoved(Volume copy) =>
@@ -72,15 +74,15 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             foreach (var volume in host.Description.Volumes!.Volumes)
                 if (volume.IsLocal && volume.Id == successor.Id
                     && (volume.Identity?.Generation ?? 0) < successor.Generation)
-                    Merge(ReportedCopy(host, volume, successor));
+                    Merge(ReportedCopy(host, volume, successor), successor);
     }
 
-    private void Merge(Volume copy)
+    private void Merge(Volume copy, VolumeIdentity identity)
     {
         if (Tombstones.NewerThan(_changeSet, copy) is { } tombstone)
             MergeRemoved(copy, tombstone);
         else if (copy.IsStale)
-            MergeStale(copy);
+            MergeStale(copy, identity);
         else
             new ActiveCopyMerger(state, _changeSet, _evictions, now).Merge(copy); // may add to _evictions
     }
@@ -100,13 +102,17 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             copy.AsStale() with { Meta = existing?.Meta ?? copy.Meta, RemovalId = $"{tombstone.RemovalId}/{copy.Id}" });
     }
 
-    private void MergeStale(Volume copy)
+    private void MergeStale(Volume copy, VolumeIdentity identity)
     {
         var storedCopies = _changeSet.CopiesOf(copy.Name);
         if (storedCopies.Any(stored => stored.Id == copy.Id || stored.Key == copy.Key))
             return;
         var isOnlyCompleteCopy = !copy.IsIncomplete && storedCopies.All(stored => stored.IsIncomplete);
-        _changeSet.PutKeepingGeneration(isOnlyCompleteCopy ? AsPlaceholder(copy) : copy);
+        // Only a database waits for a newer copy of an image's volume that may not even exist.
+        var mayWait = !identity.IsUnrecorded
+            && (copy.Owner is not { IsDatabase: false } || identity.Successor is not null);
+        _changeSet.PutKeepingGeneration(
+            isOnlyCompleteCopy && mayWait ? AsPlaceholder(copy) : KeptVolumes.Recovered(copy, storedCopies));
     }
 
     /// <summary>Stores a stale copy as active, because its successor may not be reported yet. Without an active copy,

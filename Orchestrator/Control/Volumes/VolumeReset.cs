@@ -50,7 +50,9 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         // choice must win there, so the target gets a new generation even if it was active already.
         var newest = _changeSet.WithNextGeneration(activated);
         _changeSet.PutKeepingGeneration(newest); // unlike Put, does not raise the generation a second time
-        return [.. _changeSet.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
+        var evictions = Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)
+            .Concat(target.IsActive ? [] : KeptVolumeEvictions.For(state, newest, now));
+        return [.. _changeSet.Changes, .. evictions.DistinctBy(change => (change.Table, change.Key))];
     }
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;

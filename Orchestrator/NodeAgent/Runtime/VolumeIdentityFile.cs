@@ -10,6 +10,7 @@ internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
     private const string RestoreIdPrefix = "fork="; // restoring a cluster backup forks the cluster's history
+    private const string OwnerPrefix = "owner=";
 
     /// <summary>Limits the reported volume list, so that the node's description stays below its size limit.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
@@ -57,14 +58,15 @@ internal static class VolumeIdentityFile
         Path.GetFileName(dataDir) == "_data" ? Path.Combine(Path.GetDirectoryName(dataDir)!, Name) : null;
 
     /// <summary>Writes eight lines, one for each field. If another volume has replaced this one, eight more lines have
-    /// its identity. If a cluster restore issued the identity, a last line such as <c>fork=ID</c> has the restore's ID.
-    /// </summary>
+    /// its identity. An image's volume then has a line with its owner. If a cluster restore issued the identity, a
+    /// last line such as <c>fork=ID</c> has the restore's ID.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.StoredDataId, // the data ID stays the same when a volume moves
         identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", // each node has its own data, or the volume is bound to one node
         string.Join(' ', identity.Slots), identity.Signature, // Slots: the replicas whose data is here, such as db.1
         identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
+        + (identity.Owner is { } owner ? $"{OwnerPrefix}{owner.ToText()}\n" : "")
         + (identity.RestoreId is { } restoreId ? RestoreIdPrefix + restoreId : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
@@ -89,6 +91,9 @@ internal static class VolumeIdentityFile
             IsIncomplete = state == "incomplete", Signature = signature,
             Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
             RestoreId = hasRestoreId ? lastLine[RestoreIdPrefix.Length..] : null,
+            Owner = rest.Split('\n') is [.., var line, _] && line.StartsWith(OwnerPrefix, StringComparison.Ordinal)
+                ? ImageVolumeOwner.FromText(line[OwnerPrefix.Length..])
+                : null,
         };
     }
 }

@@ -161,10 +161,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 // The pause container last: the others use its namespaces.
                 var containers = await _pods.ListAsync(task, ct);
                 foreach (var container in containers.OrderBy(entry => entry.NameInPod == PodRole.Pause))
-                    await agent.Runtime.RemoveAsync(container.ContainerId, ct);
+                    await RemoveAsync(task, container.ContainerId, ct);
                 return null;
             case Step.Remove remove:
-                await agent.Runtime.RemoveAsync(remove.ContainerId, ct);
+                await RemoveAsync(task, remove.ContainerId, ct);
                 return null;
             case Step.Inspect inspect:
                 return await agent.Runtime.InspectAsync(inspect.ContainerId, ct) is { } found
@@ -173,6 +173,12 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             default:
                 throw new UnreachableException($"unknown call: {call}");
         }
+    }
+
+    private async Task RemoveAsync(TaskRecord task, string containerId, CancellationToken ct)
+    {
+        await UnrecordedVolumes.KeepAsync(agent.Runtime, task, containerId, ct);
+        await agent.Runtime.RemoveAsync(containerId, ct);
     }
 
     /// <returns>the id of the main container</returns>

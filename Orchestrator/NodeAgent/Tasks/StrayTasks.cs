@@ -6,11 +6,19 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// </summary>
 internal static class StrayTasks
 {
-    /// <summary>Whether the task needs exclusive write access, and a stray task of its slot may still run.</summary>
+    /// <summary>Whether the task needs exclusive write access, and a stray task of its slot may still run, or the
+    /// task whose image's volume it mounts.</summary>
     public static bool BlockStart(IEnumerable<TaskAndContainer> nodeTasks, Assignment task) =>
-        WritableMounts.Exist(task.Template) && nodeTasks.Any(other => IsStrayAndMayRun(other)
+        WritableMounts.Exist(task.Template) && nodeTasks.Any(other =>
+            (IsStrayAndMayRun(other) || HasImageVolumeOf(other.Task, task))
             && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
+
+    /// <summary>A task may get its permission to start before its predecessor's first write is stored, and the mount of
+    /// that volume afterwards.</summary>
+    private static bool HasImageVolumeOf(TaskRecord other, Assignment task) =>
+        other.TaskId != task.TaskId && !other.IsDeleted && !other.Status.State.IsTerminal()
+        && other.Status.Volumes.Any(own => task.RequiredVolumes.Any(volume => volume.EngineName == own.EngineName));
 
     private static bool IsStrayAndMayRun(TaskAndContainer other)
     {

@@ -126,9 +126,13 @@ public sealed record TaskRecord
     /// <summary>Lets a prepared replacement start without a manager once its predecessor has ended.</summary>
     public TaskRecord AfterPredecessor(TaskRecord other) =>
         Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
-        && other.Status.State.IsTerminal()
+        && other.Status.State.IsTerminal() && !LacksDataOf(other)
             ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
             : this;
+
+    /// <summary>The managers replace this task once they learn of its predecessor's write.</summary>
+    private bool LacksDataOf(TaskRecord other) => Assignment.KeepsImageVolumes && other.Status.Volumes.Any(
+        own => own.IsWritten && Assignment.RequiredVolumes.All(volume => volume.EngineName != own.EngineName));
 
     public TaskRecord AtHostShutdown() => Assignment.Desired >= TaskState.Shutdown || Status.State.IsTerminal()
         ? this

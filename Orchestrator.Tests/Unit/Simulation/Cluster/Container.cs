@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
@@ -22,6 +23,9 @@ internal sealed class Container(Assignment assignment)
 
     public int Starts { get; set; }
 
+    /// <summary>Null unless its image has a <c>VOLUME</c>.</summary>
+    public ImageMount? ImageMount { get; set; }
+
     /// <summary>Set by a host reboot, which the real agent detects from the boot ID.</summary>
     public TaskErrorKind? Interruption { get; set; }
 
@@ -39,5 +43,6 @@ internal sealed class Container(Assignment assignment)
     public ContainerObservation Observe() => new(Id, TaskId, State)
     {
         ExitCode = ExitCode, Health = Health, StartedAt = StartedAt, Pid = Runs ? 1 : 0, Interruption = Interruption,
+        Volumes = ImageMount?.Observe(this) ?? [],
     };
 }

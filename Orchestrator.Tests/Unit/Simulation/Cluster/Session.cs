@@ -94,6 +94,8 @@ internal sealed class Session
 
     private void SendAssignments()
     {
+        if (_volumes.Next(_leader.State, _description!) is { } volumes)
+            _link.ToAgent(agent => agent.Host.Storage?.Take(volumes));
         var delta = AssignmentDiff.Between(_view, _leader.State, Node, static _ => false);
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is { } set)
@@ -101,7 +103,5 @@ internal sealed class Session
             _setNumber = set.Number;
             _link.ToAgent(agent => agent.Hear(set));
         }
-        if (_volumes.Next(_leader.State, _description!) is { } volumes)
-            _link.ToAgent(agent => agent.Host.Storage?.Take(volumes));
     }
 }

@@ -61,6 +61,9 @@ internal sealed class SimulatedCluster : IApplication
     /// <summary>False if the scenario injects the faults itself.</summary>
     public bool HasDefaultFaults { get; set; } = true;
 
+    /// <summary>No manager of the previous release holds the log's format back, so every default applies.</summary>
+    public bool HasCurrentFormat { get; set; }
+
     public Mishaps Mishaps { get; }
 
     public SimulatedUsage Usage { get; }
@@ -120,6 +123,8 @@ internal sealed class SimulatedCluster : IApplication
         if (Rules.State.Cluster is not null)
             return;
         var first = Transaction.Of([.. objects.Select(Change.Create)]);
+        if (HasCurrentFormat)
+            first = first with { Format = Transaction.CurrentFormat };
         SafetyViolation.Unless(
             StateStore.After(StateSnapshot.Empty, first, out var refusal) is not null, "a state can be loaded",
             () => $"{refusal}");

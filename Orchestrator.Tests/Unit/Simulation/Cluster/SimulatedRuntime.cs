@@ -82,6 +82,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     {
         cluster.Trace(() => $"{host.Id}: the container of {container.TaskId} is deleted by hand");
         _containers.Remove(container.Id);
+        host.Storage?.Removed(container);
         host.Agent?.Hint(container.TaskId);
     }
 
@@ -127,9 +128,12 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
                 Start(Require(task.ContainerId));
                 return null;
             case Step.Remove remove:
-                if (_containers.GetValueOrDefault(remove.ContainerId) is { } container)
-                    Stop(container);
-                _containers.Remove(remove.ContainerId);
+                if (_containers.GetValueOrDefault(remove.ContainerId) is not { } container)
+                    return null;
+                host.Storage?.KeepUnrecorded(task, container);
+                Stop(container);
+                _containers.Remove(container.Id);
+                host.Storage?.Removed(container);
                 return null;
             default:
                 throw new UnreachableException($"the simulation does not support this call: {call}");
@@ -142,9 +146,9 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
             throw new RuntimeException(RuntimeFailure.Rejected, "no such image");
         host.Storage?.Prepare(wanted);
         var created = new Container(wanted);
-        if (!_containers.TryGetValue(created.Id, out var container))
-            _containers.Add(created.Id, container = created);
-        return container;
+        if (_containers.TryAdd(created.Id, created))
+            host.Storage?.Created(created);
+        return _containers[created.Id];
     }
 
     private void Start(Container container)

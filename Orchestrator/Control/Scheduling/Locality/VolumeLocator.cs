@@ -92,9 +92,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         && HostPathPins.Of(state, spec) is not ({ IsConfirmed: true } or { HasProjectPaths: true });
 
     /// <summary>A pin is only a guess until a task has run on its node, or a user has chosen the node. The guess is
-    /// wrong if the node fails the placement constraints.</summary>
+    /// wrong if the node fails the placement constraints, unless a task is starting there.</summary>
     private bool IsWrongGuess(HostPathPin pin, ServiceSpec spec) =>
-        !pin.IsConfirmed && state.Node(pin.NodeId) is { } node && !NodeEligibility.Allows(node, spec);
+        !pin.IsConfirmed && state.Node(pin.NodeId) is { } node && !NodeEligibility.Allows(node, spec)
+        && !HostPathPins.MayBeWritten(state, spec, pin);
 
     private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) => mount.Owner is not null
         && state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>

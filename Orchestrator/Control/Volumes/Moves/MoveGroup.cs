@@ -67,6 +67,9 @@ public sealed class MoveGroup
     {
         if (_users.IsMissing(copy) || !copy.IsCreated)
             return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
+        if (copy.Owner is { Slot: 0 } owner)
+            return $"volume {copy.DisplayName} belongs to the task of the global service {owner.Service} on node "
+                + $"{copy.Hostname}, which cannot change nodes";
         // After a cluster restore, a node that has not reported yet may have newer data, which the move would replace.
         if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
             return pending;

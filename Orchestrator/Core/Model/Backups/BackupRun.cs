@@ -107,6 +107,9 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// <summary>For a restore of the volume's own snapshot, when that snapshot was taken; otherwise null.</summary>
     [Key(37)] public DateTimeOffset? SnapshotAt { get; init; }
 
+    /// <summary>For a restore of an image's volume, the replica that its snapshot names; otherwise null.</summary>
+    [Key(38)] public ImageVolumeOwner? Owner { get; init; }
+
     /// <summary>Not stored. A restore of a dump becomes a restore of files if the chosen snapshot has files.</summary>
     public RunKind Kind => IsRestore ? KindOfRestore : KindOfBackup;
 

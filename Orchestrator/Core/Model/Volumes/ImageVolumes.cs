@@ -1,3 +1,4 @@
+using System.Globalization;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
@@ -18,10 +19,18 @@ public static class ImageVolumes
     public static bool IsTemporary(string path) =>
         TemporaryPaths.Any(parent => MountSources.IsWithin(MountSources.Normalize(path), parent));
 
+    public static bool IsValid(ImageVolume volume) =>
+        VolumeInventory.IsAnonymous(volume.EngineName) && IsValid(volume.Path, volume.Container);
+
+    /// <summary>Checks an owner from a node or a snapshot against the volume's name, which derives from it.</summary>
+    public static bool IsOwnerOf(string name, ImageVolumeOwner owner) => IsValid(owner.Path, owner.Container)
+        && owner is { Slot: >= 0, Service.Length: <= MaxPathLength } && !owner.Service.Any(char.IsControl)
+        && EngineNames.DisplayName(name) == owner.VolumeName();
+
     /// <summary>A mount's target may contain templates, so such a path could not be mounted again.</summary>
-    public static bool IsValid(ImageVolume volume) => VolumeInventory.IsAnonymous(volume.EngineName)
-        && volume.Path is ['/', _, ..] and { Length: <= MaxPathLength } && volume.Container.Length <= MaxPathLength
-        && !volume.Path.Any(char.IsControl) && !volume.Path.Contains("{{", StringComparison.Ordinal);
+    private static bool IsValid(string path, string container) =>
+        path is ['/', _, ..] and { Length: <= MaxPathLength } && container.Length <= MaxPathLength
+        && !path.Any(char.IsControl) && !path.Contains("{{", StringComparison.Ordinal);
 }
 
 /// <summary>The anonymous volume that Docker has created for a task at a <c>VOLUME</c> path of its image.</summary>
@@ -44,6 +53,12 @@ public sealed record ImageVolume
 
     /// <summary>The image has files at the path, such as code.</summary>
     [Key(5)] public bool HasImageFiles { get; init; }
+
+    public ImageVolumeOwner OwnerIn(string service, int slot) => new()
+    {
+        Service = service, Slot = slot, Container = Container, Path = Path, IsDatabase = IsOfDatabase,
+        HasImageFiles = HasImageFiles,
+    };
 }
 
 /// <summary>The replica for which the managers keep an image's volume.</summary>
@@ -71,4 +86,18 @@ public sealed record ImageVolumeOwner
     public string VolumeName() =>
         PathNames.AnonymousVolumeOf(Container.Length > 0 ? $"{Service}.{Container}" : Service, Path)
         + (Slot > 0 ? $"-{Slot}" : "");
+
+    /// <summary>One line, for a volume's identity file and the tags of its snapshots.</summary>
+    public string ToText() => string.Join('\t', Service, Slot, Container, Path, IsDatabase, HasImageFiles);
+
+    /// <returns>null if the text is malformed</returns>
+    public static ImageVolumeOwner? FromText(string text) =>
+        text.Split('\t') is [var service, var number, var container, var path, var isDatabase, var hasImageFiles]
+        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var slot)
+            ? new()
+            {
+                Service = service, Slot = slot, Container = container, Path = path,
+                IsDatabase = isDatabase == bool.TrueString, HasImageFiles = hasImageFiles == bool.TrueString,
+            }
+            : null;
 }

@@ -38,11 +38,23 @@ public sealed record VolumeIdentity
     /// <summary>The last restore of a cluster backup before this record was issued, or null. Not signed.</summary>
     [Key(10)] public string? RestoreId { get; init; }
 
+    /// <summary>The replica of an image's volume. Not signed, but it must match the signed name.</summary>
+    [Key(11)] public ImageVolumeOwner? Owner { get; init; }
+
+    /// <summary>A node has issued it for an image's volume that no manager knew. Such a copy is always stale.</summary>
+    public bool IsUnrecorded => Signature.Length == 0 && Owner is not null;
+
+    public static VolumeIdentity Unrecorded(string ns, ImageVolumeOwner owner, string engineName) => new()
+    {
+        Id = engineName[..16], Name = EngineNames.Of(ns, owner.VolumeName()), Owner = owner, IsStale = true,
+        IsPerNode = owner.Slot == 0,
+    };
+
     public static VolumeIdentity Of(Volume copy) => new()
     {
         Id = copy.Id, Name = copy.Name, StoredDataId = copy.StoredDataId, Generation = copy.Generation,
         IsStale = copy.IsStale, IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)],
-        IsIncomplete = copy.IsIncomplete,
+        IsIncomplete = copy.IsIncomplete, Owner = copy.Owner,
     };
 
     /// <summary>Managers that were restored from a backup must not overwrite a later generation.</summary>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Security;
 
@@ -43,8 +44,15 @@ internal static class VolumeIdentities
     {
         if (volume.Identity is not { } identity)
             return null;
-        var successor = UnrecordedSuccessorOf(state, identity);
+        if (identity.Owner is { } owner && !(state.AllowsNewFields() && ImageVolumes.IsOwnerOf(identity.Name, owner)))
+            identity = identity with { Owner = null };
         var copyInState = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
+        // Without a signature, a node can only add a stale copy, which no task mounts until a user chooses it.
+        if (identity.IsUnrecorded)
+            return copyInState is null && VolumeInventory.IsAnonymous(volume.Name)
+                ? VolumeIdentity.Unrecorded(EngineNames.NamespaceOf(identity.Name), identity.Owner!, volume.Name)
+                : null;
+        var successor = UnrecordedSuccessorOf(state, identity);
         var isNewerThanState = copyInState is null || copyInState.Generation < identity.Generation
             || successor is not null; // the identity names a newer copy that the state lacks
         return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;

@@ -117,7 +117,9 @@ internal sealed class BackupChecker(DataScenario scenario)
         scenario.Count(run.Settings.Command.IsEmpty ? Effect.FileRestore : Effect.DumpRestore);
         if (run is { LoadsIntoNewVolume: true, CopiesFiles: false })
             scenario.Count(Effect.DumpRestoreOfLostVolume);
-        if (run.Settings.Command.IsEmpty || run.LoadsIntoNewVolume)
+        if (PlainSpecs.IsImageVolume(snapshot.Volume))
+            scenario.ImageVolumes.Restored(before, snapshot);
+        else if (run.Settings.Command.IsEmpty || run.LoadsIntoNewVolume)
             scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content, run.LoadsIntoNewVolume ? run.NodeId : null);
         if (scenario.Cluster.IsHealed)
             _restoredAfterHealing.Add(snapshot.Volume);

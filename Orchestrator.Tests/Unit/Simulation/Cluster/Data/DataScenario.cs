@@ -28,12 +28,13 @@ internal sealed class DataScenario
         cluster.Trace(() => $"operations: {string.Join(' ', _operations.Order())}");
         (Writes, Backups, Downtime, InUse) = (new(this), new(this), new(this), new(this));
         (Api, Restic, Faults) = (new(cluster) { Refused = CountRefusal }, new(this), new(this));
-        (Availability, Stops, Nodes) = (new(this), new(this), new(this));
+        (Availability, Stops, Nodes, ImageVolumes) = (new(this), new(this), new(this), new(this));
         var observer = new EffectObserver(this);
         foreach (var host in cluster.Hosts)
             host.Storage = new HostStorage(this, host);
         cluster.Workload = Workload = new DataWorkload(this);
-        cluster.HasDefaultFaults = false;
+        (cluster.HasDefaultFaults, cluster.HasCurrentFormat) = (false, true);
+        cluster.Goals.Add(ImageVolumes.Missing);
         cluster.TimeUntilHealing = TimeSpan.FromMinutes(6);
         cluster.Usage.Default = Specs.LoadOf;
         cluster.MoreControllers.AddRange(
@@ -59,6 +60,7 @@ internal sealed class DataScenario
             Stops.Committed(before, after);
             Downtime.Committed(before, after);
             InUse.Committed(before, after);
+            ImageVolumes.Committed(before, after);
             Writes.Committed(before, after);
             Backups.Committed(before, after);
             Faults.Committed(before, after);
@@ -69,6 +71,8 @@ internal sealed class DataScenario
     public SimulatedCluster Cluster { get; }
 
     public WriteChecker Writes { get; }
+
+    public ImageVolumeChecker ImageVolumes { get; }
 
     public BackupChecker Backups { get; }
 

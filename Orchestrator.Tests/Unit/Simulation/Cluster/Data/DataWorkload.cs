@@ -35,6 +35,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     private readonly int _longestPause = scenario.Any([4, 8, 16]);
 
+    private readonly FinalDrain _finalDrain = new(scenario);
+
     private SimulatedCluster Cluster => scenario.Cluster;
 
     private StateSnapshot State => scenario.State;
@@ -61,7 +63,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         SetUp();
     }
 
-    /// <summary>Repairs what the users broke, and then restores every volume that has a successful backup.</summary>
+    /// <summary>Repairs what the users broke, restores every volume that has a successful backup, and drains a node.</summary>
     public bool HaveSaidAll()
     {
         Cluster.Usage.Set(Specs.Web, Specs.LoadOf(Specs.Web));
@@ -76,10 +78,15 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             || State.All(StoredKinds.VolumeMoves).Values.Any(move => !move.IsFinished))
             return false;
         if (scenario.Backups.Unverified.FirstOrDefault() is not { } volume)
-            return true;
+            return _finalDrain.Continue();
         new VolumeCommands(scenario, volume).Restore(node: null);
         return false;
     }
+
+    /// <summary>No backup has these files. The first host has the project, unless a path that was not bound in time
+    /// follows its service's first task.</summary>
+    public bool HasFolders(Host host) => host == Cluster.Hosts[0]
+        || State.Placements.Values.Any(record => record.Pin?.NodeId == host.Id);
 
     /// <summary>Random requests would seldom hit the few seconds of a load.</summary>
     public void DumpIsLoading(ServiceTask task)
@@ -106,8 +113,12 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     private static (string Space, string Name)[] ChooseServices(DataScenario scenario)
     {
         List<(string Space, string Name)> services = [];
-        while (services.Count < 2)
-            services = [.. Specs.Services.Where(_ => scenario.OneIn(2)).Select(name => (scenario.Any(["", Blue]), name))];
+        while (services.Count < 2 || !services.Exists(service => PlainSpecs.Services.Contains(service.Name)))
+            services =
+            [
+                .. Specs.Services.Concat(PlainSpecs.Services).Where(_ => scenario.OneIn(3))
+                    .Select(name => (scenario.Any(["", Blue]), name)),
+            ];
         if (services.Exists(service => service.Name == Specs.Wiki))
             services.AddRange([("", Specs.Wiki), (Blue, Specs.Wiki)]);
         if (scenario.OneIn(3))
@@ -148,7 +159,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     private IEnumerable<Action> Repairs()
     {
-        foreach (var repair in scenario.Nodes.Repairs())
+        foreach (var repair in scenario.Nodes.Repairs(_finalDrain.Host))
             yield return repair;
         // A restored state lists the volumes that users have reset or removed since. A removed node's data is given up.
         foreach (var copy in State.Volumes.Values.Where(copy => copy.IsActive))
@@ -162,7 +173,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
                 yield return new VolumeCommands(scenario, mount.Name).Reset;
         // A restore of one volume to another node warns that its task needs the other one there too.
         foreach (var task in State.Tasks.Values.Where(State.IsUnscheduled))
-            if (VolumeMounts.Of(State, task).SelectMany(mount => CurrentCopies.Of(State, mount.Name)).ToList() is [var first, var second]
+            if (VolumeMounts.Of(State.SpecOf(task), task.ServiceId, task.Slot)
+                    .SelectMany(mount => CurrentCopies.Of(State, mount.Name)).ToList() is [var first, var second]
                 && first.NodeId != second.NodeId && !IsMoving(first) && !IsMoving(second))
                 yield return () => new VolumeCommands(scenario, second.Name).Move(scenario.HostOf(first.NodeId));
         foreach (var service in State.Services.Values)
@@ -178,10 +190,6 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     private bool IsMoving(Volume copy) =>
         State.All(StoredKinds.VolumeMoves).Values.Any(move => !move.IsFinished && move.Volumes.Contains(copy.Name));
-
-    /// <summary>The first host has it, unless a path that was not bound in time follows its service's first task.</summary>
-    private bool HasProjectFolder(Host host) => host == Cluster.Hosts[0]
-        || State.Services.Values.Any(service => HostPathPins.Of(State, service.Spec)?.NodeId == host.Id);
 
     private void Continue() => scenario.Later(0, _longestPause, () =>
     {
@@ -233,7 +241,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
                 foreach (var member in Specs.Members)
                     team.Deploy(member, image);
                 break;
-            case Operation.Deploy: team.Deploy(name, image); break;
+            case Operation.Deploy:
+            case Operation.Push when PlainSpecs.IsDatabase(name): team.Deploy(name, image); break;
             case Operation.Push:
                 team.PushAndDeploy(name, image);
                 if (scenario.Has(Operation.PruneImages) && scenario.OneIn(3))
@@ -242,6 +251,10 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             case Operation.CleanUp: team.CleanUp(); break;
             case Operation.RollBack: team.RollBack(service); break;
             case Operation.Constrain: Constrain(team, name); break;
+            case Operation.Scale:
+                if (PlainSpecs.Services.Contains(name))
+                    team.Scale(name, scenario.Any(PlainSpecs.ReplicaCountsOf(name)));
+                break;
             case Operation.DeletePod:
                 if (State.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal()).ToArray() is [_, ..] pods)
                     team.DeletePod(scenario.Any(pods));
@@ -259,12 +272,13 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             scenario.Later(20, 120, () => team.Constrain(name, Specs.InZone));
     }
 
-    /// <summary>Removes a service, empties one of its volumes, deploys it again and backs that volume up.</summary>
+    /// <summary>Removes a service, may empty one of its volumes, deploys it again and backs that volume up.</summary>
     private void StartOver(ServiceCommands team, ServiceSpec spec)
     {
         team.Remove(spec.Name);
-        scenario.Later(15, 20, () => team.Deploy(spec.Name, Specs.GoodImageOf(spec.Name)));
-        if (Specs.VolumesOf(spec).ToArray() is not [_, ..] names)
+        var keepsData = PlainSpecs.Services.Contains(spec.Name) && scenario.OneIn(2);
+        scenario.Later(keepsData ? 0 : 15, 20, () => team.Deploy(spec.Name, Specs.GoodImageOf(spec.Name)));
+        if (keepsData || Specs.VolumesOf(spec).ToArray() is not [_, ..] names)
             return;
         var volume = new VolumeCommands(scenario, scenario.Any(names));
         scenario.Later(8, 15, scenario.OneIn(2) ? volume.Reset : volume.Remove);
@@ -277,7 +291,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         {
             case Operation.Drain: scenario.Nodes.DrainForSomeTime(host); break;
             case Operation.RemoveLabel: scenario.Nodes.RemoveLabelForSomeTime(host); break;
-            case Operation.RemoveNode when !HasProjectFolder(host): scenario.Nodes.Remove(host); break;
+            case Operation.RemoveNode when !HasFolders(host): scenario.Nodes.Remove(host); break;
             case Operation.Rebalance: Rebalance(); break;
             case Operation.PruneImages: PruneImages(); break;
             case Operation.ChangeLoad:

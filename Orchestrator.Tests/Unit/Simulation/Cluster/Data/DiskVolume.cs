@@ -5,10 +5,12 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 /// <param name="LastWrite">0 if there was none</param>
 internal sealed record Content(long Origin, long LastWrite);
 
-/// <summary>A volume in a host's engine.</summary>
-/// <param name="name">that users gave it, with its namespace's prefix</param>
+/// <summary>A volume in a host's engine, or a folder of the host.</summary>
+/// <param name="name">that users gave it, with its namespace's prefix; a folder's path</param>
 internal sealed class DiskVolume(NodeId node, string name, EngineVolume entry, Content content)
 {
+    public NodeId Node => node;
+
     public string Name => name;
 
     public EngineVolume Entry { get; set; } = entry;

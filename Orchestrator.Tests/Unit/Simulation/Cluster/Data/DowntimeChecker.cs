@@ -24,6 +24,10 @@ internal sealed class DowntimeChecker(DataScenario scenario)
         {
             if (old.Desired != TaskState.Running || task.Desired != TaskState.Shutdown)
                 continue;
+            // Its last status may still give its successor a volume, which only the managers can assign.
+            if (task.Status.Volumes.Any(volume => !volume.IsWritten)
+                || (task.Status.State < TaskState.Running && PlainSpecs.HasImageVolume(after.SpecOf(task).Name)))
+                continue;
             var others = after.TasksOf(task.ServiceId).Values
                 .Where(one => one.Id != task.Id && one.SlotKey == task.SlotKey && !one.Status.State.IsTerminal()).ToArray();
             if (others is [{ Desired: TaskState.Ready, Status.State: TaskState.Ready, Restart.Failures: 0 } next]

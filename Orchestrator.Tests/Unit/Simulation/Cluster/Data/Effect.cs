@@ -11,5 +11,6 @@ internal enum Effect
     ResumedWithoutManagers, HandedOverWithoutManagers, ClusterRestored, RestoredStateHadOldCopy,
     GlobalUpdate, ConstraintApplied, MistypedConstraint, MovedByLabel, PodDeleted, PullSecretRemoved,
     NodeRemoved, NodeHadData, MemoryEviction, BoundPathUnderPressure, RestartedAfterReboot, MemberStopped,
-    RequestDuringLoad,
+    RequestDuringLoad, ImageVolumeKept, ImageVolumeRenewed, ImageVolumeMoved, ImageVolumeRestored,
+    ImageVolumeLeftBehind, TwoTasksWrote, FirstWriteAtStop, ReplicasSharedVolume, FolderReused,
 }

@@ -1,15 +1,21 @@
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
-/// <summary>The volumes and pushed images of one host, and the programs that write to the volumes.</summary>
+/// <summary>The volumes, folders and pushed images of one host, and the programs that write to the volumes.</summary>
 internal sealed class HostStorage(DataScenario scenario, Host host)
 {
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, DiskVolume> _volumes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DiskVolume> _folders = PlainSpecs.Folders.ToDictionary(
+        path => path, path => new DiskVolume(host.Id, path, new() { Name = path }, scenario.Writes.NewContent()));
+
     private readonly SortedDictionary<string, PushedImage> _images = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rejectedImages = new(StringComparer.Ordinal);
     private ImmutableArray<VolumeRemovalResult> _removals = [];
@@ -26,7 +32,15 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         Capabilities = Host.AllCapabilities,
         EngineLabels = StringMap.Empty.Add(PushedImage.SupportLabel, "1")
             .AddRange(_images.Values.Select(image => image.ToLabel())),
-        Volumes = new() { Volumes = [.. _volumes.Values.Select(volume => volume.Entry)], Removals = _removals },
+        Volumes = new()
+        {
+            Volumes =
+            [
+                .. _volumes.Values.Select(volume => volume.Entry)
+                    .Where(entry => !VolumeInventory.IsAnonymous(entry.Name) || entry.Identity is not null),
+            ],
+            Removals = _removals,
+        },
     };
 
     public DiskVolume? Find(VolumeReference reference) =>
@@ -42,12 +56,20 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 
     public bool IsMounted(DiskVolume volume) => host.Runtime.Running.Any(one => VolumesOf(one).Contains(volume));
 
+    public bool HasContainer(DiskVolume volume) => host.Runtime.Containers.Any(one => VolumesOf(one).Contains(volume));
+
     public DiskVolume[] VolumesOf(Container container) =>
     [
-        .. Specs.VolumeMountsOf(container.Assignment.Template)
-            .Select(mount => _volumes.GetValueOrDefault(EngineNameOf(container.Assignment, mount)))
-            .OfType<DiskVolume>(),
+        .. container.Assignment.Template.Container.Mounts
+            .Select(mount => mount.Type == MountType.Bind
+                ? _folders.GetValueOrDefault(mount.Source)
+                : _volumes.GetValueOrDefault(EngineNameOf(container.Assignment, mount)))
+            .Append(container.ImageMount is { IsOwn: true } own ? own.Volume : null).OfType<DiskVolume>(),
     ];
+
+    public PathReport Examine(string path) => _folders.TryGetValue(path, out var folder)
+        ? new() { OnLocalDisk = true, HasAll = folder.Content.LastWrite > 0 }
+        : new() { OnLocalDisk = true, HasAll = host == scenario.Cluster.Hosts[0], HasMissing = host != scenario.Cluster.Hosts[0] };
 
     /// <exception cref="RuntimeException">the image or a volume is missing</exception>
     public void Prepare(Assignment task)
@@ -60,8 +82,39 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
             throw new RuntimeException(RuntimeFailure.Pending, $"volume {missing.EngineName} is missing");
         foreach (var mount in Specs.VolumeMountsOf(task.Template))
             CreateIfMissing(
-                Specs.VolumeOf(task.Namespace, task.ServiceName, mount, task.Slot), EngineNameOf(task, mount),
+                IsAtImagePath(task, mount) ? ImageVolumeOf(task) : Specs.VolumeOf(task.Namespace, task.ServiceName, mount, task.Slot),
+                EngineNameOf(task, mount),
                 mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) ?? "");
+    }
+
+    /// <summary>The engine creates an anonymous volume at the image's <c>VOLUME</c> path, unless a mount is there.</summary>
+    public void Created(Container container)
+    {
+        var task = container.Assignment;
+        if (!PlainSpecs.HasImageVolume(task.ServiceName))
+            return;
+        var mount = task.Template.Container.Mounts.FirstOrDefault(one => IsAtImagePath(task, one));
+        var name = mount is null ? scenario.Cluster.Random.GetHexString(64, lowercase: true) : EngineNameOf(task, mount);
+        CreateIfMissing(ImageVolumeOf(task), name, id: "");
+        var firstWrite = PlainSpecs.IsDatabase(task.ServiceName) ? FirstWrite.AtStart : scenario.Any(Enum.GetValues<FirstWrite>());
+        container.ImageMount = new(_volumes[name], isOwn: mount is null, firstWrite);
+    }
+
+    public void KeepUnrecorded(TaskRecord task, Container container)
+    {
+        if (UnrecordedVolumes.MayExist(task) && UnrecordedVolumes.Of(task, container.Observe()).ToArray() is [_, ..] updates)
+            Changed(updates);
+    }
+
+    /// <summary>The container's anonymous volume is deleted with it, unless the managers have recorded that volume.</summary>
+    public void Removed(Container container)
+    {
+        if (container.ImageMount is not { IsOwn: true, Volume: { Entry.Identity: null } volume } || HasContainer(volume)
+            || _identities.Any(update => update.Volume.EngineName == volume.Entry.Name) || !_volumes.Remove(volume.Entry.Name))
+            return;
+        scenario.Writes.Deleted(volume);
+        if (container.Starts > 0)
+            scenario.Count(Effect.ImageVolumeRenewed);
     }
 
     /// <summary>The program needs some time to become healthy, and writes until it stops.</summary>
@@ -76,14 +129,35 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
                 container.Health = ContainerHealth.Healthy;
             host.Agent?.Hint(container.TaskId);
         });
-        if (VolumesOf(container) is [_, ..] volumes)
-            Write(volumes);
-
-        void Write(DiskVolume[] mounted)
+        if (VolumesOf(container) is not [_, ..] volumes)
+            return;
+        CountReuse(container, volumes);
+        if (container.ImageMount is { } image)
         {
-            scenario.Writes.Write(container, mounted);
-            WhileRunning(WriteInterval, () => Write(mounted));
+            scenario.ImageVolumes.Started(host, container, image.Volume);
+            if (image.IsWriting)
+                Poll(maxSeconds: 2);
+            else if (image.FirstWrite == FirstWrite.Later)
+                WhileRunning(scenario.Seconds(1, 90), () =>
+                {
+                    image.IsWriting = true;
+                    Write(container, volumes);
+                    Poll(maxSeconds: 10);
+                });
         }
+        KeepWriting();
+
+        void KeepWriting()
+        {
+            Write(container, volumes);
+            WhileRunning(WriteInterval, KeepWriting);
+        }
+
+        void Poll(int maxSeconds) => WhileRunning(scenario.Seconds(0, maxSeconds), () =>
+        {
+            container.ImageMount!.IsPolled = true;
+            host.Agent?.Hint(container.TaskId);
+        });
 
         void WhileRunning(TimeSpan delay, Action action) => scenario.Cluster.After(delay, () =>
         {
@@ -95,7 +169,13 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     /// <summary>A graceful stop writes once more.</summary>
     public void Stopping(Container container)
     {
-        scenario.Writes.Write(container, VolumesOf(container));
+        if (container.ImageMount is { FirstWrite: FirstWrite.AtStop } image)
+        {
+            image.IsWriting = true;
+            if (image.Volume.Content.LastWrite == 0)
+                scenario.Count(Effect.FirstWriteAtStop);
+        }
+        Write(container, VolumesOf(container));
         scenario.Downtime.Stopping(host, container);
     }
 
@@ -119,6 +199,17 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         scenario.Writes.Deleted(volume);
         Changed();
         return true;
+    }
+
+    /// <summary>The engine refuses while a container has the volume. A user may delete an image's stale volume.</summary>
+    public void DeleteByHand(DiskVolume volume)
+    {
+        if (PlainSpecs.IsImageVolume(volume.Name) && HasContainer(volume))
+            return;
+        foreach (var copy in scenario.State.VolumesOn(host.Id))
+            if (copy.IsStale && copy.EngineName == volume.Entry.Name)
+                scenario.ImageVolumes.Discarded(copy);
+        TryDelete(volume);
     }
 
     public void Import(ImageStreamRequest request)
@@ -147,8 +238,27 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         Changed();
     }
 
+    /// <summary>An anonymous volume that the managers require has no namespace prefix.</summary>
     private static string EngineNameOf(Assignment task, Mount mount) =>
-        EngineNames.Of(task.Namespace, Specs.Expand(mount.Source, task.Slot));
+        VolumeInventory.IsAnonymous(mount.Source) && task.RequiredVolumes.Any(volume => volume.EngineName == mount.Source)
+            ? mount.Source
+            : EngineNames.Of(task.Namespace, Specs.Expand(mount.Source, task.Slot));
+
+    private static bool IsAtImagePath(Assignment task, Mount mount) =>
+        PlainSpecs.HasImageVolume(task.ServiceName) && mount.Target == PlainSpecs.ImagePath;
+
+    private static string ImageVolumeOf(Assignment task) => PlainSpecs.ImageVolumeOf(task.Namespace, task.ServiceName, task.Slot);
+
+    private void Write(Container container, DiskVolume[] volumes) => scenario.Writes.Write(
+        container, container.ImageMount is { IsWriting: false } image ? Array.FindAll(volumes, one => one != image.Volume) : volumes);
+
+    private void CountReuse(Container container, DiskVolume[] volumes)
+    {
+        if (volumes.Any(volume => _folders.ContainsValue(volume) && volume.Content.LastWrite > 0))
+            scenario.Count(Effect.FolderReused);
+        if (container.Assignment is { ServiceName: PlainSpecs.Shop, Slot: > 1 })
+            scenario.Count(Effect.ReplicasSharedVolume);
+    }
 
     private void CreateIfMissing(string name, string engineName, string id)
     {
@@ -170,11 +280,15 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         return TryDelete(volume) ? "" : "a container uses it";
     }
 
-    private void Changed()
+    private void Changed(params VolumeIdentityUpdate[] ofNode)
     {
-        foreach (var update in _identities)
+        foreach (var update in _identities.Concat(ofNode))
             if (Find(update.Volume) is { } volume && update.Identity.MayOverwrite(volume.Entry.Identity))
-                volume.Entry = volume.Entry with { Identity = update.Identity };
+                volume.Entry = volume.Entry with
+                {
+                    Identity = update.Identity,
+                    Id = VolumeInventory.IsAnonymous(volume.Entry.Name) ? update.Identity.Id : volume.Entry.Id,
+                };
         host.Agent?.After(
             scenario.Seconds(0, 1), () => host.Agent.TrySay(new AgentDescription { Description = host.Description }));
     }

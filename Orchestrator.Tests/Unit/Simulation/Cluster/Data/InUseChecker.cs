@@ -70,7 +70,7 @@ internal sealed class InUseChecker(DataScenario scenario)
         var stored = scenario.State.VolumesOn(host.Id).Where(copy => copy.IsActive).Select(copy => copy.EngineName);
         foreach (var volume in host.Storage!.Volumes.Values.IntersectBy(stored, volume => volume.Entry.Name))
         {
-            if (volume.Content != scenario.Writes.ExpectedIn(volume.Name))
+            if (volume.Content != scenario.Writes.ExpectedIn(volume.Name) && !scenario.ImageVolumes.IsOwed(volume))
                 continue;
             scenario.Count(Effect.NodeHadData);
             var shown = Namespaces.Qualify(EngineNames.NamespaceOf(volume.Name), EngineNames.DisplayName(volume.Name));

@@ -15,7 +15,7 @@ internal sealed class MoveWork(DataScenario scenario, Office office)
     {
         foreach (var id in office.State.All(StoredKinds.VolumeMoves).Keys)
             _round.Enqueue(() => Step(office.State.All(StoredKinds.VolumeMoves)[id]));
-        foreach (var node in office.State.Nodes.Values.Where(node => Draining.MoveRequestOf(node) is not null))
+        foreach (var node in office.State.Nodes.Values.Where(node => DrainMoves.RequestOf(office.State, node) is not null))
             _round.Enqueue(() => Drain(node.Id));
         Continue();
     });

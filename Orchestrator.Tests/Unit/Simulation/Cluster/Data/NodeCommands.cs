@@ -18,9 +18,10 @@ internal sealed class NodeCommands(DataScenario scenario)
         return node with { Spec = Repaired(node.Spec) };
     }
 
-    public IEnumerable<Action> Repairs()
+    /// <param name="drained">a host that is to stay as it is</param>
+    public IEnumerable<Action> Repairs(Host? drained)
     {
-        foreach (var host in Cluster.Hosts)
+        foreach (var host in Cluster.Hosts.Where(host => host != drained))
             if (scenario.State.Node(host.Id) is not { } node)
                 yield return () => Join(host);
             else if (node.Spec.Availability != Availability.Active || !node.Spec.Labels.ContainsKey(Specs.Zone))
@@ -72,7 +73,7 @@ internal sealed class NodeCommands(DataScenario scenario)
 
     private Task RemoveAsync(ManagerContext manager, Host host)
     {
-        if (manager.State.Node(host.Id) is not { IsDown: true } node)
+        if (manager.State.Node(host.Id) is not { IsDown: true } node || scenario.Workload.HasFolders(host))
             return Task.CompletedTask;
         var listed = NodeRemoval.Check(manager.State, node, Caller.Local).Volumes;
         scenario.InUse.RemovingNode(host, listed);
@@ -84,7 +85,7 @@ internal sealed class NodeCommands(DataScenario scenario)
     private void Join(Host host) => scenario.Api.Write(null, $"join {host.Id}", manager =>
         manager.State.Node(host.Id) is null && Cluster.Hosts.Contains(host) ? [Change.Create(Joined(host))] : []);
 
-    private void Drain(Host host, bool movesVolumes) => Update(host, "--availability drain", spec => spec with
+    public void Drain(Host host, bool movesVolumes) => Update(host, "--availability drain", spec => spec with
     {
         Availability = Availability.Drain,
         Labels = movesVolumes

@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 internal enum Operation
 {
     BackUp, Move, Restore, Reset, RemoveVolume, RemoveStale, RemoveInEngines, Cancel,
-    Deploy, Push, CleanUp, RollBack, StartOver, Constrain, DeletePod, UsePullSecrets,
+    Deploy, Push, CleanUp, RollBack, StartOver, Constrain, Scale, DeletePod, UsePullSecrets,
     Drain, RemoveLabel, RemoveNode, Rebalance, PruneImages, ChangeLoad, Activate,
     FillMemory, Reboot, RestoreCluster,
 }

@@ -36,11 +36,12 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
         {
             Template = spec.Template with { Container = container, Networks = [new() { Network = fresh }] },
         };
-        if (scenario.Has(Operation.UsePullSecrets))
+        if (scenario.Has(Operation.UsePullSecrets) && !PlainSpecs.Services.Contains(name))
         {
             var login = await CreateFileAsync(manager, FileKind.Secret, $"pull-{fresh}");
             spec = spec with { Labels = spec.Labels.SetItem(WorkloadLabels.PullSecrets, login.Name) };
         }
+        ExaminePaths(manager, spec);
         if (old is null && name == Specs.Proxy)
             await BindProjectFileAsync(manager, spec with { Namespace = space });
         if (old is null)
@@ -72,6 +73,12 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
             return ServiceWrites.UpdateAsync(manager, new(name, old.Meta.Version), spec, _ => "", None);
         });
 
+    public void Scale(string name, ulong replicas) => scenario.Api.Send(space, $"service scale {name}={replicas}", manager =>
+        manager.State.ServiceNamed(name) is { Spec.Mode.IsGlobal: false } old
+            ? ServiceWrites.UpdateAsync(
+                manager, new(name, old.Meta.Version), old.Spec with { Mode = new() { Replicas = replicas } }, _ => "", None)
+            : Task.CompletedTask);
+
     public void DeletePod(ServiceTask pod) => scenario.Api.Send(space, $"delete pod {pod.Id}", manager =>
     {
         scenario.Availability.Deleting(pod.Id);
@@ -95,6 +102,16 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
             scenario.Api.Send(space, $"{kind.Name} rm {file.Name}",
                 manager => SecretOrConfigWrites.RemoveAsync(manager, kind, file.Name, retains: false, None));
         scenario.Api.Send(space, "network prune", manager => NetworkWrites.PruneAsync(manager, _ => true, None));
+    }
+
+    /// <summary>Gives the request the responses of the connected nodes, because simulated managers have no streams.</summary>
+    private void ExaminePaths(ManagerContext manager, ServiceSpec spec)
+    {
+        var hosts = scenario.Cluster.Hosts
+            .Where(host => host.Agent is { HasSession: true } && manager.State.Node(host.Id) is { IsReady: true });
+        foreach (var mount in spec.Template.Container.Mounts.Where(mount => mount.Type == MountType.Bind))
+            manager.PathSearch.Known[mount.Source] =
+                new(hosts.ToDictionary(host => host.Id, host => host.Storage!.Examine(mount.Source)));
     }
 
     private Task<IReadOnlyList<string>> BindProjectFileAsync(ManagerContext manager, ServiceSpec spec) =>

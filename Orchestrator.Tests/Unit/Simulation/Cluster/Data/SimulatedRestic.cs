@@ -99,13 +99,16 @@ internal sealed class SimulatedRestic(DataScenario scenario)
         var snapshot = _everSaved[entry.Id] = new(number, request.Host, entry, volume.Name, volume.Content)
         {
             IsTorn = isTorn,
-            HadPartner = Specs.PartnerOf(volume.Name) is { } partner && !scenario.Writes.MayBeEmpty(partner)
-                && scenario.Writes.ExpectedIn(partner)!.LastWrite == volume.Content.LastWrite,
+            HadPartner = Specs.PartnerOf(volume.Name) is { } partner && ContentOf(partner)?.LastWrite == volume.Content.LastWrite,
         };
         _stored.Add(snapshot);
         scenario.Cluster.Trace(() => $"{snapshot} is saved: {string.Join(' ', request.Tags)}");
         return new() { Snapshot = entry.Id, Bytes = 1 };
     }
+
+    private Content? ContentOf(string volume) => PlainSpecs.IsImageVolume(volume)
+        ? scenario.ImageVolumes.CurrentContentOf(volume)
+        : scenario.Writes.MayBeEmpty(volume) ? null : scenario.Writes.ExpectedIn(volume);
 
     private ResticResult RunCommand(NodeConnection node, ResticStreamRequest request, TaskId? task)
     {

@@ -55,14 +55,18 @@ internal static class Specs
         Database => [$"data-{Slot}", $"wal-{Slot}"],
         Wiki => [DumpedVolume],
         Site => ["uploads"],
+        PlainSpecs.Postgres => [PlainSpecs.ImageVolumeOf("", service, slot: 1)],
+        PlainSpecs.Forum or PlainSpecs.Shop => [service],
         _ => Members.Contains(service) ? [service] : [],
     };
 
     public static SimulatedLoad LoadOf(string service) =>
-        new(Memory: service is Web or Edge or Proxy or Wiki ? 300 << 20 : 0);
+        new(Memory: service is Web or Edge or Proxy or Wiki or PlainSpecs.Cache ? 300 << 20 : 0);
 
     public static ServiceSpec New(string name, DataScenario scenario)
     {
+        if (PlainSpecs.Services.Contains(name))
+            return PlainSpecs.New(name, scenario);
         var budget = scenario.OneIn(3)
             ? StringMap.Empty
             : StringMap.Empty.Add(ServiceOptions.MaxUnavailable.Label, "1");
@@ -140,13 +144,13 @@ internal static class Specs
     }
 
     public static string GoodImageOf(string service) =>
-        service == Report ? Images.Ends : Members.Contains(service) ? $"db:{Images.Good}" : Images.Good;
+        service == Report ? Images.Ends : RepositoryOf(service) + Images.Good;
 
     public static string BadImageOf(string service) => service switch
     {
         Report or Worker => GoodImageOf(service),
         Web => Images.ServesErrors,
-        _ => Members.Contains(service) ? $"db:{Images.Fails}" : Images.Fails,
+        _ => RepositoryOf(service) + Images.Fails,
     };
 
     public static IEnumerable<Mount> VolumeMountsOf(TaskTemplate template) =>
@@ -160,15 +164,24 @@ internal static class Specs
         space, Members.Contains(service) ? service : mount.Target[1..].Replace("SLOT", $"{slot}", StringComparison.Ordinal));
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec, int slot) =>
-        VolumeMountsOf(spec.Template).Select(mount => VolumeOf(spec.Namespace, spec.Name, mount, slot));
+        VolumeMountsOf(spec.Template).Select(mount => VolumeOf(spec.Namespace, spec.Name, mount, slot))
+            .Concat(PlainSpecs.HasImageVolume(spec.Name) ? [PlainSpecs.ImageVolumeOf(spec.Namespace, spec.Name, slot)] : []);
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec) =>
         Enumerable.Range(1, spec.Name == Database ? 3 : 1).SelectMany(slot => VolumesOf(spec, slot));
 
     /// <returns>the other volume of the same database member; null for other volumes</returns>
-    public static string? PartnerOf(string volume) => EngineNames.DisplayName(volume).Split('-') is [var kind, var slot]
-        ? EngineNames.Of(EngineNames.NamespaceOf(volume), $"{(kind == "data" ? "wal" : "data")}-{slot}")
-        : null;
+    public static string? PartnerOf(string volume) => EngineNames.DisplayName(volume).Split('-') switch
+    {
+        ["data", var slot] => EngineNames.Of(EngineNames.NamespaceOf(volume), $"wal-{slot}"),
+        ["wal", var slot] => EngineNames.Of(EngineNames.NamespaceOf(volume), $"data-{slot}"),
+        [PlainSpecs.Forum] => PlainSpecs.ImageVolumeOf(EngineNames.NamespaceOf(volume), PlainSpecs.Forum, slot: 1),
+        [$"{PlainSpecs.Forum}.data", _] => EngineNames.Of(EngineNames.NamespaceOf(volume), PlainSpecs.Forum),
+        _ => null,
+    };
+
+    private static string RepositoryOf(string service) =>
+        Members.Contains(service) ? "db:" : PlainSpecs.IsDatabase(service) ? "postgres:" : "";
 
     private static Mount MountOf(string volume) => new()
     {

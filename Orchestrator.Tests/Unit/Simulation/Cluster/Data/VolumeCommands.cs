@@ -47,7 +47,8 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
     public void Remove() =>
         Write("volume rm", manager => scenario.Writes.Discarding(Writes(manager).Remove(null, onlyStale: false)));
 
-    public void RemoveStale() => Write("volume rm --stale", manager => Writes(manager).Remove(null, onlyStale: true));
+    public void RemoveStale() =>
+        Write("volume rm --stale", manager => scenario.Writes.Discarding(Writes(manager).Remove(null, onlyStale: true)));
 
     /// <summary>Removes every copy that Docker's route allows.</summary>
     public void RemoveInEngines() => Write("docker volume rm", manager =>
@@ -58,7 +59,7 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
         foreach (var host in ReadyHosts(state))
             foreach (var volume in host.Storage!.Volumes.Values.Where(volume => volume.Name == name).ToArray())
                 if (new InUse(state).Volumes.RejectionFor(state.Node(host.Id)!, volume.Entry.Name) is null)
-                    host.Storage.TryDelete(volume);
+                    host.Storage.DeleteByHand(volume);
         return [];
     });
 

@@ -50,7 +50,10 @@ internal sealed class WriteChecker(DataScenario scenario)
             return;
         var number = ++_lastNumber;
         foreach (var volume in volumes)
-            Import(container, volume, volume.Content with { LastWrite = number });
+            if (volume == container.ImageMount?.Volume)
+                scenario.ImageVolumes.Write(container, volume, volume.Content with { LastWrite = number });
+            else
+                Import(container, volume, volume.Content with { LastWrite = number });
     }
 
     public void Import(Container container, DiskVolume volume, Content content)
@@ -75,6 +78,7 @@ internal sealed class WriteChecker(DataScenario scenario)
     public void Deleted(DiskVolume volume)
     {
         scenario.Cluster.Trace(() => $"{volume} is deleted");
+        scenario.ImageVolumes.Deleted(volume);
         if (ExpectedIn(volume.Name) is not { } expected || _undecided.Contains(volume.Name))
             return;
         var remaining = scenario.Cluster.Hosts.Concat(scenario.Cluster.RetiredHosts).SelectMany(host => host.Storage!.Volumes.Values);
@@ -104,6 +108,9 @@ internal sealed class WriteChecker(DataScenario scenario)
             if (old.Eviction is null && task is { Eviction: not null, NodeId: { } node } && after.Node(node) is not { IsDown: false })
                 _evictedWhileDown.Add(task.Id);
         }
+        foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
+            if (!copy.IsActive && PlainSpecs.IsImageVolume(old.Name) && _discarded.Contains((old.Key, old.Meta.Version)))
+                scenario.ImageVolumes.Discarded(old);
         // The removal of a copy on a removed node needs no confirmation.
         foreach (var old in StateChanges.Deleted(before.Volumes, after.Volumes))
             if (old.IsActive && _discarded.Contains((old.Key, old.Meta.Version)))

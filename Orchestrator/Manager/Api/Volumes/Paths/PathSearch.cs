@@ -13,10 +13,11 @@ internal sealed class PathSearch
 
     private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly ConcurrentDictionary<string, PathFacts> _known = new(StringComparer.Ordinal);
-
     /// <summary>The nodes that have not responded once, so that each delays the request only once.</summary>
     private readonly ConcurrentDictionary<NodeId, bool> _silent = new();
+
+    /// <summary>The results so far, by path.</summary>
+    public ConcurrentDictionary<string, PathFacts> Known { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Finds the nodes that have all the paths.</summary>
     /// <returns>omits nodes that do not respond in time, or cannot search</returns>
@@ -42,10 +43,10 @@ internal sealed class PathSearch
     public async Task<Dictionary<string, PathFacts>> ExamineEachAsync(
         ManagerContext manager, List<string> paths, CancellationToken ct)
     {
-        if (paths.FindAll(path => !_known.ContainsKey(path)) is [_, ..] unknown)
+        if (paths.FindAll(path => !Known.ContainsKey(path)) is [_, ..] unknown)
             await ForEachAsync(
-                unknown, MaxParallelPaths, async path => _known[path] = await ExamineAsync(manager, [path], ct));
-        return paths.ToDictionary(path => path, path => _known[path]);
+                unknown, MaxParallelPaths, async path => Known[path] = await ExamineAsync(manager, [path], ct));
+        return paths.ToDictionary(path => path, path => Known[path]);
     }
 
     private async Task<PathFacts> ExamineAsync(
