@@ -106,6 +106,8 @@ public sealed class SpecRoundTripTests
             // Set by the managers, not by clients.
             MatchesEitherDay = false,
             HasAutomaticOrder = false,
+            HasDataDefaults = false,
+            MayFinish = false,
             Namespace = "",
             Restrictions = default,
             Template = spec.Template with

@@ -14,6 +14,7 @@ public sealed class ReportedDatabaseTests
 {
     private const string Directory = "/var/lib/postgresql/data";
     private const string Data = $"--mount src=data,dst={Directory}";
+    private const string Cache = "--mount src=data,dst=/data";
     private const string OnA = "--constraint node.id==a";
     private const string Nfs = $"--mount src=nfs,dst={Directory},volume-opt=type=nfs,volume-opt=device=:/export";
     private const string Folder = $"--volume-failover --mount type=bind,src=/mnt/share,dst={Directory}";
@@ -29,6 +30,8 @@ public sealed class ReportedDatabaseTests
         Image("shop/documents", "docker-entrypoint.sh", "mongod", "MONGO_MAJOR=8"),
         Image("shop/debian", "", "/start.sh", "TZ=UTC"),
         Image("redis", "docker-entrypoint.sh", "redis-server", "REDIS_VERSION=8"),
+        Image("shop/cache", "docker-entrypoint.sh", "redis-server", "REDIS_VERSION=8"),
+        Image("shop/galera", "/opt/bitnami/scripts/galera/entrypoint.sh", "/opt/bitnami/scripts/galera/run.sh", "TZ=UTC"),
         Image("wordpress", "docker-entrypoint.sh", "apache2-foreground", "PHP_VERSION=8"),
     }.ToDictionary(image => image.Image);
 
@@ -71,8 +74,70 @@ public sealed class ReportedDatabaseTests
     {
         await CreateAsync("db", $"--replicas 2 {OnA} {arguments}");
         Assert.That(Writers, Has.Length.EqualTo(running));
-        Assert.That((await _shop.RunAsync("service ps --no-trunc db")).Out.Contains("set --single-writer none", StringComparison.Ordinal),
+        Assert.That((await _shop.RunAsync("service ps --no-trunc db")).Out.Contains("Two database servers", StringComparison.Ordinal),
             Is.EqualTo(running == 1));
+    }
+
+    [TestCase($"{Data} shop/db"), TestCase($"{Data} shop/script"), TestCase($"{Cache} shop/cache")]
+    [TestCase("--mount src=data,dst=/bitnami/mariadb shop/galera"), TestCase("--mount src=data,dst=/data/db shop/documents")]
+    [TestCase("--mount src=data,dst=/srv/pg --mount src=logs,dst=/logs shop/wrapped")]
+    public async Task Replicas_of_a_database_of_any_name_keep_a_copy_per_node(string arguments)
+    {
+        await CreateAsync("db", $"--replicas 3 {arguments}");
+        var nodes = Cluster.NodesOf(State.ServiceNamed("db")!.Id);
+        Assert.That(string.Concat(Writers.Select(task => task.NodeId)), Is.EquivalentTo("abc"));
+        Assert.That(State.Volumes.Values.Select(copy => (copy.IsPerNode, copy.Slots.Length)), Is.All.EqualTo((true, 1)));
+        Assert.That(await _shop.SucceedAsync("service update -d --force db"), Does.Not.Contain("To share one"));
+        Assert.That(Cluster.NodesOf(State.ServiceNamed("db")!.Id), Is.EqualTo(nodes));
+    }
+
+    [TestCase("/data"), TestCase("/data/db")]
+    public async Task Replicas_of_another_program_share_one_copy_at_the_path_of_a_database(string target)
+    {
+        await CreateAsync("web", $"--replicas 3 --mount src=data,dst={target} wordpress");
+        Assert.That((Writers.Length, Cluster.Copies.Length), Is.EqualTo((3, 1)));
+    }
+
+    [Test]
+    public async Task A_database_that_its_node_reveals_starts_no_empty_replica_beside_existing_data([Values] bool isRecorded)
+    {
+        if (isRecorded)
+            Cluster.Remove(Cluster.CreateOnA("old", VolumeCluster.Named("data")));
+        Cluster.AddToEngine("a", "data");
+        await CreateAsync("db", $"--replicas 3 {Cache} shop/cache");
+        Assert.That((Cluster.NodesOf(State.ServiceNamed("db")!.Id), Cluster.Copies.Length), Is.EqualTo(("a", 1)));
+    }
+
+    [TestCase($"{Data} shop/db"), TestCase($"{Cache} shop/cache"), TestCase("--mount src=data,dst=/var/lib/redis shop/cache")]
+    [TestCase("--mount src=data,dst=/bitnami/mariadb shop/galera"), TestCase("--mount type=bind,src=/srv/x,dst=/data shop/cache")]
+    public async Task A_surplus_server_waits_with_advice_that_keeps_the_data(string arguments)
+    {
+        await CreateAsync("db", $"--replicas 2 {OnA} {arguments}");
+        var server = Writers.Single();
+        Assert.That((await _shop.RunAsync("service ps --no-trunc db")).Out,
+            Does.Contain("scale the service down").And.Not.Contain("--single-writer none"));
+        await _shop.SucceedAsync("service scale -d db=1");
+        Assert.That(State.ActiveTasksOf(server.ServiceId).Select(task => (task.NodeId, task.Status.State)),
+            Is.EqualTo([(server.NodeId, TaskState.Running)]));
+    }
+
+    [TestCase("--mount type=bind,src=/srv/redis.conf,dst=/etc/redis.conf")]
+    [TestCase("--mount src=data-{{.Task.Slot}},dst=/store --mount src=logs,dst=/logs")]
+    public async Task Servers_on_one_node_share_other_files(string mounts)
+    {
+        await CreateAsync("db", $"--replicas 2 {OnA} {mounts} shop/cache");
+        Assert.That(Writers, Has.Length.EqualTo(2));
+    }
+
+    [Test]
+    public async Task Servers_on_different_nodes_are_kept_apart_if_their_path_is_on_a_shared_file_system(
+        [Values("postgres", "shop/db")] string image, [Values] bool areReplicas, [Values] bool isShared)
+    {
+        Cluster.ClaimOf = container => Inspect(container)! with { IsOnSharedFileSystem = isShared };
+        await CreateAsync("db", $"{(areReplicas ? "--replicas 2" : OnA)} {Folder} {image}");
+        if (!areReplicas)
+            await _shop.RunAsync($"service create -d --no-resolve-image --name two --constraint node.id==b {Folder} {image}");
+        Assert.That(Writers, Has.Length.EqualTo(isShared ? 1 : 2));
     }
 
     [TestCase("postgres", "shop/db"), TestCase("shop/db", "shop/db"), TestCase("shop/db", "postgres")]

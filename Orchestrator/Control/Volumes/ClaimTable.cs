@@ -39,8 +39,8 @@ internal sealed class ClaimTable(StateSnapshot state, ImmutableArray<ServiceTask
         where files.Claim.Scope == ClaimScope.All
         from other in TasksOfOtherServices()
         where other is { MayStart: true, Status.Error: "" } && UnreportedClaims.MayFollow(state, other)
-            && UnreportedClaims.Uses(state.SpecOf(other), files.Volume.Length > 0 ? files.Volume : files.Location)
-            && MayRunOn(other, state.Node(task.NodeId))
+            && UnreportedClaims.Uses(state.SpecOf(other), files.Source)
+            && (files.SpansNodes || MayRunOn(other, state.Node(task.NodeId)))
         select other;
 
     private IEnumerable<ServiceTask> LocalRivalsOf(ServiceTask task) =>

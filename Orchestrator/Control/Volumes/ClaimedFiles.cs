@@ -8,11 +8,14 @@ public sealed record ClaimedFiles(string Location, WriterClaim Claim, bool IsRem
     /// <summary>The volume's name; empty for a host path.</summary>
     public string Volume => Location.Split('/')[0];
 
+    /// <summary>The volume's name, or the host path.</summary>
+    public string Source => Volume.Length > 0 ? Volume : Location;
+
     public string Text => Volume.Length == 0 ? $"path {Location}" : $"volume {EngineNames.DisplayName(Volume)}";
 
     /// <summary>Nodes may differ in what a volume plugin gives them, so only the user can claim that it is shared.
     /// </summary>
-    public bool SpansNodes => IsRemote && (Claim.IsDeclared || IsServerOnFileShare);
+    public bool SpansNodes => (IsRemote && Claim.IsDeclared) || IsServerOnFileShare;
 
     private bool IsServerOnFileShare { get; init; }
 
@@ -24,7 +27,7 @@ public sealed record ClaimedFiles(string Location, WriterClaim Claim, bool IsRem
         select Of(spec.Namespace, mount, claim) with
         {
             IsServerOnFileShare = spec.HasDataDefaults && claim.Server != DatabaseKind.None
-                && VolumeDrivers.IsFileShare(mount.Volume?.Driver),
+                && (claim.IsOnSharedFileSystem || VolumeDrivers.IsFileShare(mount.Volume?.Driver)),
         };
 
     public static ClaimedFiles Of(string ns, Mount mount, WriterClaim claim)

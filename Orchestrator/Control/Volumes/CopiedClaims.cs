@@ -13,7 +13,9 @@ public static class CopiedClaims
         if (!MayCopy(spec, defaults))
             return defaults;
         var all = state.AllNamespaces;
-        var copies = (ServerOf(defaults) is null ? FeatureIndex.WithStatedClaim(all) : all.Services.Values)
+        var index = ServerOf(defaults) is null ? ServicesBySource.WithStatedClaim(all) : ServicesBySource.Writers(all);
+        var copies = WritableMounts.Of(spec.Template.Container)
+            .SelectMany(mount => index.Around(WriterGate.SourceOf(spec.Namespace, mount)))
             .Where(other => other.Id != id)
             .SelectMany(other => From(other, SingleWriter.ClaimsOf(other.Spec, all.DefaultsOf(other)), spec, defaults))
             .DistinctBy(claim => claim.Target).ToArray();

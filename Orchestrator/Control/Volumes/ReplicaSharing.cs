@@ -1,5 +1,6 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Affinities;
+using Orchestrator.Core.Guesses;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -8,7 +9,7 @@ namespace Orchestrator.Control.Volumes;
 public static class ReplicaSharing
 {
     public static bool IsDefault(StateSnapshot state, Service service, Mount mount) =>
-        IsDefault(state, service.Spec, state.DefaultsOf(service), mount);
+        IsDefault(state, service.Spec, WriterClaims.DefaultsOf(state, service), mount);
 
     /// <summary>Replicas that write to one name expect to see each other's files. Database servers would corrupt them.
     /// </summary>
@@ -17,7 +18,8 @@ public static class ReplicaSharing
         && !mount.Source.Contains("{{", StringComparison.Ordinal)
         && spec.Template.AllMounts().Any(other => other.Source == mount.Source && !other.ReadOnly)
         && VolumeFailover.Of(state, spec) == FailoverPolicy.Never
-        && defaults.Claims.IsEmpty && ServiceOptions.SingleWriter.Of(spec).IsEmpty && !StatesSpread(spec);
+        && defaults.Claims.IsEmpty && ServiceOptions.SingleWriter.Of(spec).IsEmpty && !StatesSpread(spec)
+        && !StatesServer(spec.Template.Container);
 
     /// <summary>The nodes whose copies have diverged already. Each keeps its copy, because choosing one would abandon
     /// the data in the others. A Docker volume without a record counts too, unless a copy was ever given up.</summary>
@@ -36,6 +38,10 @@ public static class ReplicaSharing
                 select (node.Id, node.Description.Hostname));
         return nodes.Count > 1 ? nodes : [];
     }
+
+    /// <summary>Other programs use /data/db too, so that path needs the report of a node.</summary>
+    private static bool StatesServer(ContainerSpec container) => DatabaseKind.None != DatabaseServers.KindOf(
+        container with { Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db") });
 
     private static bool StatesSpread(ServiceSpec spec) =>
         spec.Template.Placement is { MaxReplicasPerNode: > 0 } or { Spread.IsEmpty: false }

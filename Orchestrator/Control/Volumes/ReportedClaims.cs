@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -45,6 +46,13 @@ public static class ReportedClaims
             claims = claims.Insert(0, new() { Scope = ClaimScope.Replica });
         if (hasData && !claims.Any(IsCoveredBy))
             claims = claims.RemoveAll(claim => HasSameTarget(claim) && claim.Scope == ClaimScope.Service).Add(reported);
+        // An image with a database's name is known at admission, which gives its replicas a copy per node.
+        if (reported.Target.Length == 0 && defaults.Claims.IsEmpty && spec.HasDataDefaults)
+            claims = claims.AddRange(LikelyDataOf(spec.Template.Container).Select(
+                mount => reported with { Target = mount.Target, Scope = ClaimScope.Service }));
+        if (reported.IsOnSharedFileSystem)
+            claims = ImmutableArray.CreateRange(
+                claims, claim => HasSameTarget(claim) ? claim with { IsOnSharedFileSystem = true } : claim);
         return defaults with { Claims = claims };
 
         bool HasSameTarget(WriterClaim claim) =>
@@ -52,6 +60,15 @@ public static class ReportedClaims
 
         bool IsCoveredBy(WriterClaim claim) => HasSameTarget(claim) && claim.CopiedFrom.Length == 0
             && (reported.Server == DatabaseKind.None || (claim.Server, claim.Path) == (reported.Server, reported.Path));
+    }
+
+    /// <summary>For a server whose directory is unknown. Other bind mounts often hold only its configuration.</summary>
+    private static IEnumerable<Mount> LikelyDataOf(ContainerSpec container)
+    {
+        var mounts = WritableMounts.Of(container).ToList();
+        if (mounts.FindAll(mount => DatabaseServers.IsUsualDataTarget(mount.Target)) is [_, ..] usual)
+            return usual;
+        return mounts.Exists(VolumeMounts.IsPerSlot) ? [] : mounts.Where(VolumeMounts.IsLocal);
     }
 
     private static ServiceTask[] ReportersOf(StateSnapshot state, ServiceId service) => Reporters.GetValue(

@@ -43,7 +43,7 @@ public static class SharedDatabases
             .Where(claim => claim.Server != DatabaseKind.None
                 || (claim.CopiedFrom.Length == 0 && !IsBesideServer(state, task, claim)))
             .ToList();
-        if (claims.Count == 0
+        if (state.DefaultsOf(task).Claims.All(claim => claim.Target.Length == 0)
             && ReportedClaims.Of(state, task) is { Target: "", Server: not DatabaseKind.Redis } anywhere)
             claims.Add(anywhere);
         return claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim));
@@ -53,7 +53,7 @@ public static class SharedDatabases
     /// </summary>
     private static bool IsBesideServer(StateSnapshot state, ServiceTask task, WriterClaim claim) => (
         from files in ClaimedFiles.Of(state.SpecOf(task), [claim])
-        from other in state.AllNamespaces.Services.Values
+        from other in ServicesBySource.Writers(state).Around(files.Source)
         where other.Id != task.ServiceId && !other.Spec.Mode.IsJob
         from held in ClaimedFiles.Of(other.Spec, WriterClaims.DefaultsOf(state, other).Claims)
         where held.Claim.Server != DatabaseKind.None && MountSources.AreNested(held.Location, files.Location)

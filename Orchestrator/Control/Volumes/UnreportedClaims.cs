@@ -22,7 +22,8 @@ internal sealed class UnreportedClaims(StateSnapshot state, ImmutableArray<Servi
             return true;
         // Services are compared instead of their tasks, which a concurrent decision may create.
         if (!_isSharedWithOtherService.TryGetValue(task.Revision, out var isShared))
-            _isSharedWithOtherService[task.Revision] = isShared = state.AllNamespaces.Services.Values
+            _isSharedWithOtherService[task.Revision] = isShared = SourcesOf(spec)
+                .SelectMany(ServicesBySource.Writers(state).Around)
                 .Any(other => other.Id != task.ServiceId && SourcesOf(other.Spec).Any(used => Uses(spec, used)));
         return isShared;
     }

@@ -22,6 +22,7 @@ public static class VolumeProgress
         foreach (var copy in resumed.SelectMany(task => Suspensions.CopiesOf(state, task)))
             if (volumes.ActiveOn(copy.Name, copy.NodeId) is { Lock: { StopsTasks: true, IsBroken: false } held } locked)
                 volumes.Put(locked with { Lock = held with { IsBroken = true } });
+        RevealedDatabases.SplitCopies(state, volumes, tasks, now);
         new ImageVolumeReports(state, volumes, tasks, now).Apply();
         return volumes.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now)); // where each replica ran
     }

@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Volumes;
 public static class WriterClaims
 {
     public static ImmutableArray<WriterClaim> Of(StateSnapshot state, Service service) =>
-        SingleWriter.ClaimsOf(service.Spec, DefaultsOf(state, service));
+        ClaimsOf(service.Spec, () => DefaultsOf(state, service));
 
     /// <summary>The newest label applies to running tasks too, so that adding it restarts nothing. A task of
     /// <c>exec --new</c> has the claims of the service that it copies.</summary>
@@ -14,12 +14,11 @@ public static class WriterClaims
         if (own.Labels.TryGetValue(OneOffLabels.Source, out var id) && all.Service(new ServiceId(id)) is { } source)
             return Of(all, source);
         var newest = all.Service(task.ServiceId)?.Spec ?? all.RevisionsOf(task.ServiceId).Last().Spec;
-        var defaults = DefaultsOf(all, task);
-        var claims = SingleWriter.ClaimsOf(newest, defaults);
+        var claims = ClaimsOf(newest, () => DefaultsOf(all, task));
         // An update may have moved both the mount and the label to another target.
         var isForOtherMounts = claims is [{ IsDeclared: true }, ..]
             && !claims.Any(claim => SingleWriter.MountsOf(own.Template, claim).Any());
-        return isForOtherMounts ? SingleWriter.ClaimsOf(own, defaults) : claims;
+        return isForOtherMounts ? ClaimsOf(own, () => DefaultsOf(all, task)) : claims;
     }
 
     /// <summary>The stored defaults, with the claims that have arisen since their admission.</summary>
@@ -49,6 +48,10 @@ public static class WriterClaims
     /// <summary>Namespaces share the hosts' paths, but must not learn each other's names.</summary>
     public static string NameOf(Service holder, string viewer) =>
         holder.Namespace == viewer ? $"service {holder.Spec.Name}" : "a service of another namespace";
+
+    /// <summary>The label replaces the defaults, which are costly to complete.</summary>
+    private static ImmutableArray<WriterClaim> ClaimsOf(ServiceSpec spec, Func<ResolvedDefaults> defaults) =>
+        SingleWriter.ClaimsOf(spec, ServiceOptions.SingleWriter.IsSet(spec) ? ResolvedDefaults.None : defaults());
 
     private static ResolvedDefaults Complete(
         StateSnapshot state, ServiceId service, ServiceSpec spec, ResolvedDefaults stored, WriterClaim? reported) =>

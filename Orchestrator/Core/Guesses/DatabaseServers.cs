@@ -53,6 +53,11 @@ public static class DatabaseServers
         };
     }
 
+    /// <summary>Where the usual images keep the data of a server that has no known <see cref="DataDirectory"/>.
+    /// </summary>
+    public static bool IsUsualDataTarget(string target) =>
+        MountSources.Normalize(target).Split('/') is ["", "data"] or ["", "bitnami", ..];
+
     /// <summary>The database whose files or programs the container has, even if it runs no server.</summary>
     public static DatabaseKind FamilyOf(string image, IEnumerable<string> env, IEnumerable<string> paths) =>
         env.Select(entry => SetByImageOf(entry.Split('=')[0])).Prepend(DatabaseImages.KindOf(image))

@@ -25,7 +25,7 @@ internal static class StatusSanitizer
             ? new()
             {
                 Target = Truncate(claim.Target), Path = Truncate(claim.Path), IsPathAssumed = claim.IsPathAssumed,
-                Scope = claim.Scope, Server = claim.Server,
+                Scope = claim.Scope, Server = claim.Server, IsOnSharedFileSystem = claim.IsOnSharedFileSystem,
             }
             : null,
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],

@@ -27,6 +27,9 @@ public sealed record WriterClaim
 
     /// <summary>Describes the service that has the claim with the same image and command; usually empty.</summary>
     [Key(7)] public string CopiedFrom { get; init; } = "";
+
+    /// <summary>A node has found the mount's host path on a file system that other nodes can mount too.</summary>
+    [Key(8)] public bool IsOnSharedFileSystem { get; init; }
 }
 
 /// <summary>The tasks that a claim excludes. Each value includes the previous ones.</summary>

@@ -161,10 +161,14 @@ internal sealed class TaskMapper(StateSnapshot state)
             : "a task of another namespace";
         var isSecondServer = old.IsDesiredToRun() && !old.IsOfJob() && !task.IsOfJob()
             && task.Status.Claim is not null && WriterClaims.Of(state, task).Any(claim => !claim.IsDeclared);
-        return $"waiting for {name} to stop, because it writes to the same mount" + (isSecondServer
-            ? ". Two database servers would corrupt it: give each its own volume, or remove one. If they may share "
-                + "these files, set --single-writer none"
-            : "");
+        var reason = $"waiting for {name} to stop, because it writes to the same mount";
+        if (!isSecondServer)
+            return reason;
+        var remedy = old.ServiceId == task.ServiceId
+            ? "scale the service down, and run each further server as a service with its own volume"
+            : "give this service its own volume, or remove it";
+        return $"{reason}. Two database servers would corrupt it: {remedy}"
+            + (task.Status.Claim?.Server == DatabaseKind.None ? ". If it is no server, set --single-writer none" : "");
     }
 
     private string WaitForNodeOf(ServiceTask old) =>

@@ -54,7 +54,7 @@ internal static class SharedCopyWarnings
         };
         return ContainerOptions.IsSingleCopy(mount)
             ? VolumeFailover.Of(state, spec) == FailoverPolicy.Never
-            : ReplicaSharing.IsDefault(state, spec, DefaultsAdmission.Resolve(state, spec), mount);
+            : ReplicaSharing.IsDefault(state, spec, DefaultsAdmission.Expected(state, spec), mount);
     }
 
     private static bool Mounts(ServiceSpec spec, Mount volume) =>

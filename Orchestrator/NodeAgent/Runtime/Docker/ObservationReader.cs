@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Linux;
 using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
@@ -38,11 +39,23 @@ internal static class ObservationReader
                     .Where(port => ProtocolName.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
                     .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
-            Claim = ClaimOf(details),
+            Claim = containerState == ContainerState.Created ? ClaimBeforeStart(details) : ClaimOf(details),
             NewMounts = NewMountLabel.Read(details),
             Hostname = details.Config?.Hostname ?? "",
             Tty = details.Config?.Tty ?? false,
         };
+    }
+
+    /// <summary>Only then is the file system examined, because a share that hangs must not block later inspections.
+    /// </summary>
+    private static WriterClaim? ClaimBeforeStart(Engine.ContainerInspectResponse details)
+    {
+        if (ClaimOf(details) is not { } claim)
+            return null;
+        var isShared = details.Mounts.Any(mount => mount is { Type: "bind", Source: { } path, Destination: { } target }
+            && (claim.Target.Length == 0 ? DatabaseServers.IsUsualDataTarget(target) : target == claim.Target)
+            && FileSystems.IsShared(path + claim.Path));
+        return claim with { IsOnSharedFileSystem = isShared };
     }
 
     /// <summary>An inspection has the effective configuration, which includes that of the image.</summary>
