@@ -38,6 +38,8 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     /// <summary>The <c>VOLUME</c> paths by image.</summary>
     public Dictionary<string, ImmutableArray<string>> VolumesOfImages { get; } = [];
 
+    public bool InspectsCreated { get; set; }
+
     public bool SendsEvents { get; set; } = true;
 
     public int LogLines { get; set; } = 2;
@@ -110,6 +112,8 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
         if (Notice.Length > 0)
             task.Notify(Notice);
         _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { NameInPod = nameInPod, Hostname = task.Container.Hostname });
+        if (InspectsCreated)
+            task.Inspected(_containers[id] with { Claim = Claim });
         return id;
     }
 

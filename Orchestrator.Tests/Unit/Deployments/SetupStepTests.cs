@@ -152,6 +152,31 @@ public sealed class SetupStepTests
         Assert.That(_rig.Runs, Does.Match(runs));
     }
 
+    [TestCase(4, "^1 2$"), TestCase(60, "^1 2 2( 2)+$")]
+    public async Task A_long_run_of_a_later_version_makes_the_step_a_server(int minutes, string runs)
+    {
+        await DeployAsync(1);
+        _rig.Plane.Advance(TimeSpan.FromHours(1));
+        _rig.Slow.Add("2");
+        await DeployAsync(2);
+        _rig.Plane.Advance(TimeSpan.FromMinutes(minutes));
+        _rig.Slow.Clear();
+        _rig.Run();
+        Assert.That(_rig.Runs, Does.Match(runs));
+        Assert.That((await _rig.SucceedAsync("service ls")).Contains("completed", StringComparison.Ordinal), Is.EqualTo(minutes < 5));
+    }
+
+    [Test]
+    public async Task A_later_write_to_the_task_of_a_finished_step_does_not_repeat_it()
+    {
+        await DeployAsync(1);
+        _rig.Plane.Advance(TimeSpan.FromHours(1));
+        var task = _rig.State.TasksOf(_rig.Migration.Id).Values.Single();
+        _rig.Plane.Apply(Change.Update(task with { Meta = task.Meta.Touched(_rig.Plane.Now) }));
+        _rig.Run();
+        Assert.That(_rig.Runs, Is.EqualTo("1"));
+    }
+
     [Test]
     public async Task An_update_of_a_running_service_to_a_version_that_exits_fails()
     {

@@ -7,10 +7,12 @@ public sealed class DrainWaitTests
 {
     [TestCase("drain", "the drain is not complete: task db.1 keeps running, because 1 replica is not ready")]
     [TestCase("active", "the drain was cancelled")]
-    public async Task A_drain_that_cannot_finish_fails_with_the_reason(string availability, string error)
+    [TestCase("drain", "swarmnet node drain --move-volumes --deadline 0s n1", "true")]
+    [TestCase("drain", "swarmnet node drain --deadline 0s n1")]
+    public async Task A_drain_that_cannot_finish_fails_with_the_reason(string availability, string error, string moves = "false")
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.On("GET /nodes/n1", $$"""{"ID":"n1","Spec":{"Availability":"{{availability}}"},"Status":{"State":"ready"} }""")
+        daemon.On("GET /nodes/n1", $$"""{"ID":"n1","Spec":{"Availability":"{{availability}}","Labels":{"swarmnet.move-volumes":"{{moves}}"} },"Status":{"State":"ready"} }""")
             .On("POST /nodes/n1/update", "").On("GET /nodes", "[]").On("GET /services", "[]")
             .On("GET /tasks", """
                 [{"ID":"t1","ServiceID":"db","Slot":1,"DesiredState":"running",

@@ -110,6 +110,17 @@ public sealed class DrainedJobTests
     }
 
     [Test]
+    public async Task The_advice_keeps_the_moves_of_a_drain_and_stops_a_job_that_mounts_a_volume()
+    {
+        const string Command = "node drain --move-volumes --deadline 0s b";
+        var task = await RunAsync("work", $"{Once} --mount src=data,dst=/data");
+        Assert.That(await _shop.SucceedAsync("node drain -d --move-volumes b"), Does.Contain(Command).And.Contain("all remaining tasks"));
+        await _shop.SucceedAsync($"{Command} -d");
+        Cluster.Plane.Settle();
+        Assert.That(IsKept(task), Is.False);
+    }
+
+    [Test]
     public async Task A_job_on_a_node_that_is_down_is_not_awaited()
     {
         var task = await RunAsync("work", Once);

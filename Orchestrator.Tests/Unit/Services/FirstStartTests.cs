@@ -21,6 +21,7 @@ public sealed class FirstStartTests
     private static readonly NewMount Written = Empty with { ChangedAt = DateTimeOffset.MaxValue };
 
     private CommandCluster _shop = null!;
+    private bool _reportsImageVolumes = true;
 
     private VolumeCluster Cluster => _shop.Cluster;
 
@@ -48,11 +49,18 @@ public sealed class FirstStartTests
     [TestCase("--mount src=t-{{.Task.ID}},dst=/data", false, false)]
     [TestCase("--label swarmnet.semantics=swarm", true, false)]
     [TestCase("--mode replicated-job", true, false)]
-    [TestCase("--mount src=content,dst=/data/content", true, false)]
     public async Task A_first_start_on_a_new_volume_is_spared_if_the_volume_is_kept(string flags, bool isDeclared, bool isSpared)
     {
         await CreateAsync(flags);
         Assert.That(IsSpared(Start(Empty with { IsDeclared = isDeclared })), Is.EqualTo(isSpared));
+    }
+
+    [Test]
+    public async Task An_image_volume_with_a_mount_inside_is_spared_if_the_node_reports_it_as_kept([Values] bool isKept)
+    {
+        await CreateAsync("--mount src=content,dst=/data/content");
+        _reportsImageVolumes = isKept;
+        Assert.That(IsSpared(Start(Empty with { IsDeclared = true })), Is.EqualTo(isKept));
     }
 
     [Test]
@@ -185,7 +193,12 @@ public sealed class FirstStartTests
     private TaskStory Start(params NewMount[] mounts)
     {
         var story = new TaskStory(Cluster.AssignmentOf(Newest) with { Desired = TaskState.Running });
-        story.OnStart = container => container with { Health = ContainerHealth.Unhealthy, StartedAt = story.Now, NewMounts = [.. mounts] };
+        var volumes = mounts.Where(mount => _reportsImageVolumes && mount.IsDeclared)
+            .Select(mount => new ImageVolume { Path = mount.Target, EngineName = new('a', 64) });
+        story.OnStart = container => container with
+        {
+            Health = ContainerHealth.Unhealthy, StartedAt = story.Now, NewMounts = [.. mounts], Volumes = [.. volumes],
+        };
         story.Run();
         return story;
     }

@@ -61,6 +61,18 @@ public sealed class StableHostnameTests
         Assert.That((await NameAsync(), warnings.Contains("--hostname", StringComparison.Ordinal)), Is.EqualTo((isNew ? "mq-1" : "", !isNew)));
     }
 
+    [TestCase("--force", "set --hostname 0123456789ab "), TestCase("--hostname other", "set --hostname 0123456789ab ")]
+    [TestCase("--hostname 0123456789ab", null)]
+    public async Task RabbitMQ_is_advised_to_keep_the_name_of_its_container(string flags, string? advice)
+    {
+        Cluster.Create("mq", VolumeCluster.Named("data"), change: spec => spec with
+        {
+            HasDataDefaults = false, Template = spec.Template with { Container = spec.Template.Container with { Image = "rabbitmq:4" } },
+        });
+        Cluster.Plane.Apply(Change.Update(Current with { Status = Current.Status with { Container = new() { ContainerId = "0123456789abcdef" } } }));
+        Assert.That(await _shop.SucceedAsync($"service update -d {flags} mq"), advice is null ? Does.Not.Contain("RabbitMQ") : Does.Contain(advice));
+    }
+
     [Test]
     public async Task Jobs_Kubernetes_workloads_and_tasks_in_another_tasks_network_get_none()
     {

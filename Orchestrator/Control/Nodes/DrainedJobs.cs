@@ -19,16 +19,25 @@ public static class DrainedJobs
         var reason = job.Id == task.Id
             ? "it may not be restarted, so the drain waits until it has ended"
             : $"the drain waits for {state.NameOf(job)}, which needs it and may not be restarted";
-        return $"{reason}. To end the wait: {CommandToEnd(node)}";
+        return $"{reason}. {AdviceFor(node)}";
     }
+
+    /// <summary>Why a volume move must not stop these tasks yet: their node's drain awaits a job that needs them.
+    /// </summary>
+    /// <returns>null if there is no such job, or if the drain has a stated deadline</returns>
+    internal static string? ReasonToDelayMove(StateSnapshot state, Node node, IEnumerable<ServiceTask> users) =>
+        AwaitsJobs(node) && DisruptionCheck.WithDependents(state, users).Select(task => JobNeeding(state, task))
+            .FirstOrDefault(found => found is not null) is { } job
+            ? $"the drain waits for {state.NameOf(job)}, which may not be restarted. {AdviceFor(node)}"
+            : null;
 
     /// <summary>The node's job tasks that its drain awaits without a limit.</summary>
     public static IEnumerable<ServiceTask> AwaitedOn(StateSnapshot state, Node node) =>
-        node.Spec.Availability == Availability.Drain && Draining.ExplicitDeadlineOf(node) is null
-            ? state.TasksOn(node.Id).Values.Where(task => MustFinish(state, task))
-            : [];
+        AwaitsJobs(node) ? state.TasksOn(node.Id).Values.Where(task => MustFinish(state, task)) : [];
 
-    public static string CommandToEnd(Node node) => $"swarmnet node drain --deadline 0s {node.Description.Hostname}";
+    /// <summary>A command without <c>--move-volumes</c> would cancel the drain's moves.</summary>
+    public static string CommandToEnd(Node node) => "swarmnet node drain "
+        + $"{(Draining.MoveRequestOf(node) is null ? "" : "--move-volumes ")}--deadline 0s {node.Description.Hostname}";
 
     /// <summary>Whether a job keeps the task, and no stated deadline has passed.</summary>
     internal static bool Keep(TaskPlan plan, ServiceTask task)
@@ -47,10 +56,19 @@ public static class DrainedJobs
 
     /// <summary>For a task on a drained node: the task itself, a migration that uses it, or a job on that node that
     /// depends on it. Null if there is none.</summary>
-    internal static ServiceTask? JobThatKeeps(StateSnapshot state, ServiceTask task)
+    internal static ServiceTask? JobThatKeeps(StateSnapshot state, ServiceTask task) =>
+        NodeEviction.IsBeingDrained(state, task) ? JobNeeding(state, task) : null;
+
+    private static bool AwaitsJobs(Node node) =>
+        node.Spec.Availability == Availability.Drain && Draining.ExplicitDeadlineOf(node) is null;
+
+    private static string AdviceFor(Node node) =>
+        $"To end the wait, set a deadline for all remaining tasks: {CommandToEnd(node)}";
+
+    private static ServiceTask? JobNeeding(StateSnapshot state, ServiceTask task)
     {
-        if (!NodeEviction.IsBeingDrained(state, task) || !OneShots.IsInProgress(state, task)
-            || task.Eviction is { IsGraceful: false } || state.Service(task.ServiceId) is not { } service)
+        if (!OneShots.IsInProgress(state, task) || task.Eviction is { IsGraceful: false }
+            || state.Service(task.ServiceId) is not { } service)
             return null;
         if (MustFinish(state, task))
             return task;

@@ -15,11 +15,12 @@ public static class ServiceReconciler
         isSteady = false;
         if (context.State.Service(id) is not { } service)
             return Removal.Decide(new TaskPlan(context, id), id);
-        if (OneShotHistory.Unstored(context.State, service) is { } record)
+        var areTasksSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
+        // The mark comes first, so that a server's run is not recorded as that of a step.
+        var mark = areTasksSteady ? null : SetupSteps.MarkServer(context.State, service, context.Now);
+        if ((mark ?? OneShotHistory.Unstored(context.State, service)) is { } record)
             return new Decision([record], null);
-        isSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
-        if (!isSteady && SetupSteps.MarkServer(context.State, service, context.Now) is { } mark)
-            return new Decision([mark], null);
+        isSteady = areTasksSteady;
         var decision = isSteady ? Decision.Nothing : Reconcile(context, service);
         // Revisions also accumulate while no task changes, as in a stopped service.
         return decision.Changes.IsEmpty && Revisions.PruneHistory(context, service).ToList() is [_, ..] expired

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Control.Volumes;
@@ -13,11 +14,18 @@ internal static class VolumeDrains
     {
         if (node.Spec.Availability != Availability.Drain || task.PinnedNode is not null) // only global tasks are pinned
             return false;
+        // A move waits for the jobs that use its volume, so a stated deadline must stop them.
+        if (Draining.ExplicitDeadlineOf(node) is not null && IsJobOrMigration(state, task))
+            return false;
         var awaitsMove = Draining.MoveRequestOf(node) is not null
             ? HasDataOn(state, node, task)
             : Draining.ExplicitDeadlineOf(node) is null && HasMovingImageVolume(state, node, task);
         return awaitsMove || SharesWithKeptTask(state, node, task);
     }
+
+    private static bool IsJobOrMigration(StateSnapshot state, ServiceTask task) => task.IsOfJob()
+        || (state.Service(task.ServiceId) is { } service && OneShots.RunsToCompletion(service.Spec)
+            && OneShots.IsMigration(state, service));
 
     /// <summary>After a failed move, the task stops and waits like one with a named volume, so that the drain ends.
     /// </summary>

@@ -152,6 +152,9 @@ public sealed record RuntimeTask(
     /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
     public Action<string> Notify { get; init; } = _ => { };
 
+    /// <summary>Receives the created container if the runtime has inspected it, which saves another call.</summary>
+    public Action<ContainerObservation> Inspected { get; init; } = _ => { };
+
     /// <summary>The values of a field of the networks' attachments, which have the form <c>name@value</c>.</summary>
     internal IEnumerable<string> AttachmentValues(string name) =>
         Networks.SelectMany(network => network.Attachment.Split(' '))

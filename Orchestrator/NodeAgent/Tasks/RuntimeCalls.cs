@@ -132,10 +132,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         switch (call)
         {
             case Step.Prepare:
-                var id = await PrepareAsync(task, text => notice = text, ct);
-                var created = WritableMounts.Exist(task.Assignment.Template) // it may be a database
-                    ? await agent.Runtime.InspectAsync(id, ct)
-                    : null;
+                ContainerObservation? created = null;
+                var id = await PrepareAsync(task, text => notice = text, found => created = found, ct);
+                if (created is null && WritableMounts.Exist(task.Assignment.Template)) // it may be a database
+                    created = await agent.Runtime.InspectAsync(id, ct);
                 return new(id, task.TaskId, ContainerState.Created) { Notice = notice, Claim = created?.Claim };
             case Step.Start start:
                 uploads = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
@@ -182,7 +182,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     }
 
     /// <returns>the id of the main container</returns>
-    private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
+    private async Task<string> PrepareAsync(
+        TaskRecord record, Action<string> notify, Action<ContainerObservation> inspected, CancellationToken ct)
     {
         var task = record.Assignment;
         var builder = new RuntimeTaskBuilder(agent, node, Scratch);
@@ -193,7 +194,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             .ToArray();
         foreach (var container in others.Select(other => other.Spec).Prepend(main))
             await _disks.RequireMountedAsync(container.Container, ct);
-        main = await AttachNetworksAsync(main with { Notify = notify }, task, ct);
+        main = await AttachNetworksAsync(main with { Notify = notify, Inspected = inspected }, task, ct);
         if (task.StableHostname.Length > 0)
             main = await WithStableHostnameAsync(task, main, others, ct);
         await Scratch.CreateAsync( // no container starts yet, so subpaths are not mounted until BeforeStartAsync
@@ -220,7 +221,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
 
         async Task<bool> HasImageVolumeAsync(RuntimeTask spec) => (await agent.Runtime.ReadImageVolumesAsync(spec, ct))
             .Except(spec.Scratch.Select(scratch => scratch.Target))
-            .Any(path => KeptData.IncludesImageVolume(spec.Container, path));
+            .Any(path => !ImageVolumes.IsTemporary(path) && !KeptData.HasMountAt(spec.Container, path));
     }
 
     /// <summary>Creates the pause container first and the main one last. If that exists, the pod is complete.</summary>

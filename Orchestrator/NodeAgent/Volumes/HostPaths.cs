@@ -9,7 +9,13 @@ internal static class HostPaths
     public static PathReport Examine(IEnumerable<string> paths) => new()
     {
         HasAll = paths.All(HasContent), OnLocalDisk = paths.All(IsOnLocalDisk), HasMissing = !paths.All(Path.Exists),
+        AreSame = paths.Select(IdentityOf).Distinct().ToList() is [not null],
     };
+
+    private static (ulong Device, ulong Inode)? IdentityOf(string path) =>
+        LibC.statx(LibC.AT_FDCWD, path, 0, LibC.STATX_BASIC_STATS, out var status) < 0
+            ? null
+            : (status.FileSystem, status.Inode);
 
     private static bool IsOnLocalDisk(string path)
     {

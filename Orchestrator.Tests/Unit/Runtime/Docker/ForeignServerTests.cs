@@ -48,7 +48,8 @@ internal sealed class ForeignServerTests
     [TestCase("postgres", true), TestCase("/backup.sh", false)]
     public async Task A_database_of_any_name_waits_without_a_container(string cmd, bool waits)
     {
-        var task = TaskWith("data", Target, null) with { Claims = [], HasDefaultClaims = true };
+        var inspected = "";
+        var task = TaskWith("data", Target, null) with { Claims = [], HasDefaultClaims = true, Inspected = found => inspected = found.ContainerId };
         var mounts = $$"""[{"Name": "data", "Source": "/volumes/data", "Destination": "{{Target}}", "RW": true}]""";
         var labels = "{}";
         await using var engine = await FakeEngine.StartAsync(async http =>
@@ -72,6 +73,7 @@ internal sealed class ForeignServerTests
         await Assert.ThatAsync(() => runtime.PrepareAsync(task, default),
             waits ? Throws.TypeOf<RuntimeException>().With.Message.Contains("container old is a database server") : Throws.Nothing);
         Assert.That(engine.Requests.Any(request => request.StartsWith("DELETE", StringComparison.Ordinal)), Is.EqualTo(waits));
+        Assert.That(inspected, Is.EqualTo("new"));
 
         string Details(string id, string ownLabels, string command) => $$"""
             {"Id": "{{id}}", "State": {"Status": "created"}, "Mounts": {{mounts}}, "Config": {"Image": "shop/db", "Labels": {{ownLabels}},

@@ -1,6 +1,7 @@
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
@@ -37,7 +38,7 @@ internal static class DrainWatcher
                 progressAt = poller.ObservedTime;
             previousCount = tasks.Count;
             if (poller.ObservedTime - progressAt > BlockedTimeout)
-                throw BlockedError(cli, blocked);
+                throw BlockedError(cli, current, blocked);
             return tasks.Count == 0;
         }, ct);
     }
@@ -51,11 +52,16 @@ internal static class DrainWatcher
         return current;
     }
 
-    private static CliException BlockedError(Invocation cli, string? blocked) => new(
+    private static CliException BlockedError(Invocation cli, NodeDto node, string? blocked) => new(
         ExitCode.Failed, $"the drain is not complete: {blocked}", null,
         "The drain continues when the budget allows it.\n"
-        + $"To stop the task anyway: swarmnet node drain --deadline 0s {cli.Arguments[0]}\n"
+        + "To stop the task anyway, set a deadline for all remaining tasks: swarmnet node drain "
+        + $"{(MovesVolumes(node) ? $"{NodeDrain.MoveVolumes} " : "")}--deadline 0s {cli.Arguments[0]}\n"
         + $"To cancel: swarmnet node update --availability active {cli.Arguments[0]}");
+
+    /// <summary>If so, a command without the flag would cancel the moves.</summary>
+    private static bool MovesVolumes(NodeDto node) =>
+        node.Spec.Labels?.GetValueOrDefault(LabelNames.MoveVolumes) is not (null or "" or "false");
 
     /// <summary>Fails if access to any namespace is denied, because tasks may remain there.</summary>
     public static async Task<List<RemainingTask>> RemainingAsync(

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Nodes;
+
 namespace Orchestrator.Control.Volumes.Moves;
 
 public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferCommand Command = TransferCommand.None)
@@ -28,6 +30,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private static readonly TimeSpan LiveStallTimeout = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan FinalStallTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan WaitRenewal = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
@@ -130,6 +133,11 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private MoveDecision StopTasks(TransferStatus status)
     {
+        // The drain awaits its job without a limit, so this wait is renewed before it can time out.
+        if (DrainedJobs.ReasonToDelayMove(state, state.Node(move.Source)!, MountingTasks()) is { } job)
+            return TimeInPhase > WaitRenewal
+                ? new([Update(WithPhase(VolumeMovePhase.Waiting, job))])
+                : Wait(status, job);
         if (ReasonToWait() is { } reason)
             return Wait(status, reason);
         if (ValidationError() is { } error)

@@ -54,7 +54,7 @@ public sealed record Service : StoreObject, INamespaced
     /// <summary>Null unless the service is or was a one-shot. The newest run may not be stored yet.</summary>
     [Key(17)] public OneShotStatus? OneShot { get; init; }
 
-    /// <summary>Only with <see cref="ServiceSpec.MayFinish"/>: the first run has shown that it is no step.</summary>
+    /// <summary>Only with <see cref="ServiceSpec.MayFinish"/>: a run has shown that it is no step.</summary>
     [Key(18)] public bool IsServer { get; init; }
 
     public override string Key => Id.Value;

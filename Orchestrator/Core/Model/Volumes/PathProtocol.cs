@@ -20,4 +20,7 @@ public sealed record PathReport
 
     /// <summary>A path does not exist.</summary>
     [Key(2)] public bool HasMissing { get; init; }
+
+    /// <summary>All paths lead to one file or folder, as through symbolic links.</summary>
+    [Key(3)] public bool AreSame { get; init; }
 }

@@ -21,5 +21,6 @@ internal static class DrainDiagnosis
             $"the drain of node {node.Description.Hostname} waits for job "
                 + Namespaces.Qualify(spec.Namespace, spec.Name),
             "the job may not be restarted",
-            $"to stop it, so that it starts again on another node, run {DrainedJobs.CommandToEnd(node)}");
+            "to stop it, so that it starts again on another node, set a deadline for all remaining tasks: "
+                + DrainedJobs.CommandToEnd(node));
 }

@@ -17,6 +17,7 @@ internal sealed partial class ContainerCreator(
     private static readonly TimeSpan CreateTimeout = TimeSpan.FromSeconds(50);
 
     private readonly ImageFetcher _images = new(client, time, images);
+    private readonly ImageConfigs _configs = new(client);
     private readonly SharedContainers _shared = new(client, cluster);
     private readonly NetworkConnector _networkConnector = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
@@ -51,7 +52,7 @@ internal sealed partial class ContainerCreator(
 
         await _volumes.RequireAsync(task, ct); // again, after the pull
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
-        await NewMountLabel.AddAsync(client, task, body, ct);
+        await NewMountLabel.AddAsync(client, _configs, task, body, ct);
         var volumes = await _volumeSetup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
             task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
@@ -91,13 +92,10 @@ internal sealed partial class ContainerCreator(
     public async Task<ImmutableArray<string>> ReadImageVolumesAsync(RuntimeTask task, CancellationToken ct)
     {
         await _images.RefreshAsync(task, ct);
-        var image = PushedReference.IsPushed(task.Container.Image)
-            ? null
-            : await client.FindImageAsync(task.Container.Image, ct);
-        image ??= await client.FindImageAsync(await _images.FetchAsync(task, ct), ct);
-        return image is null
-            ? throw RuntimeException.Pending($"the image {task.Container.Image} was just removed")
-            : [.. image.Config?.Volumes?.Keys ?? []];
+        var reference = task.Container.Image;
+        var image = await _configs.FindAsync(reference, engineName: null, ct)
+            ?? await _configs.FindAsync(reference, await _images.FetchAsync(task, ct), ct);
+        return image?.Volumes ?? throw RuntimeException.Pending($"the image {reference} was just removed");
     }
 
     /// <summary>Pulls the image if needed before the creation, and resolves the user that depends on it.</summary>

@@ -305,7 +305,10 @@ public sealed class DockerRuntime(
     {
         if (!task.HasDefaultClaims || !WritableMounts.Of(task.Container).Any()
             || task.Claims.Any(known => known.Server != DatabaseKind.None)
-            || await InspectAsync(containerId, ct) is not { Claim: { Scope: ClaimScope.All } claim })
+            || await InspectAsync(containerId, ct) is not { } created)
+            return;
+        task.Inspected(created);
+        if (created.Claim is not { Scope: ClaimScope.All } claim)
             return;
         try
         {

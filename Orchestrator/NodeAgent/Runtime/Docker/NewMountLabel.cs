@@ -1,3 +1,4 @@
+using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;
 
@@ -7,11 +8,14 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal static class NewMountLabel
 {
     /// <summary>Must precede the creation, which copies the image's files into an empty volume.</summary>
-    public static async Task AddAsync(
-        EngineClient client, RuntimeTask task, Engine.CreateContainerParameters body, CancellationToken ct)
+    public static async Task AddAsync(EngineClient client, ImageConfigs images, RuntimeTask task,
+        Engine.CreateContainerParameters body, CancellationToken ct)
     {
+        var mounts = KeptData.MountsOf(task.Container).ToList();
+        if (task.StartGrace is null || (mounts.Count > 0 && !await MayHaveHealthCheckAsync(images, task.Container, ct)))
+            mounts.Clear();
         var targets = new List<string>();
-        foreach (var mount in task.StartGrace is null ? [] : KeptData.MountsOf(task.Container))
+        foreach (var mount in mounts)
             if (await IsEmptyAsync(client, mount, ct) ?? task.StartGrace!.IsFirstOnNode)
                 targets.Add(MountSources.Normalize(mount.Target));
         body.Labels!.Remove(LabelNames.NewMounts);
@@ -36,6 +40,13 @@ internal static class NewMountLabel
                select new NewMount(target, mount.Source!) { IsDeclared = isDeclared },
         ];
     }
+
+    /// <summary>The image of a tag is not inspected, because each task would need a call of its own.</summary>
+    private static async Task<bool> MayHaveHealthCheckAsync(
+        ImageConfigs images, ContainerSpec container, CancellationToken ct) => container.Health?.Test is [var kind, ..]
+        ? kind != "NONE"
+        : !ImageName.IsImmutable(container.Image)
+            || await images.FindAsync(container.Image, engineName: null, ct) is not { HasHealthCheck: false };
 
     /// <returns>null if the files cannot be seen before the start, as on NFS or with a volume plugin</returns>
     private static async Task<bool?> IsEmptyAsync(EngineClient client, Mount mount, CancellationToken ct)

@@ -49,7 +49,8 @@ internal sealed class PathSearch
         return paths.ToDictionary(path => path, path => Known[path]);
     }
 
-    private async Task<PathFacts> ExamineAsync(
+    /// <summary>Each node reports on the paths together.</summary>
+    public async Task<PathFacts> ExamineAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {
         using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);

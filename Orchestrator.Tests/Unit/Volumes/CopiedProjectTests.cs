@@ -1,0 +1,74 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.NodeAgent.Volumes;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>A service writes to <c>./pg</c> in /srv/shop. A client that checks nothing then sends /srv/copy/pg.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class CopiedProjectTests
+{
+    private const string Docker = "Docker-Client/28.0.0";
+
+    private CommandCluster _shop = null!;
+
+    private Service Database => _shop.Cluster.State.ServiceNamed("shop_db")!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _shop = await CommandCluster.StartAsync();
+        await _shop.DeployAsync("db: volumes: ['./pg:/data']");
+        _shop.ReportPaths(_ => new PathReport { HasAll = true, OnLocalDisk = true });
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await _shop.DisposeAsync();
+
+    [Test]
+    public async Task A_stored_service_is_protected_too()
+    {
+        _shop.Cluster.Plane.Apply(Change.Update(Database with { Spec = Database.Spec with { HasDataDefaults = false } }));
+        Assert.That(await IsRefusedAsync(Docker));
+    }
+
+    [Test]
+    public async Task Two_links_to_one_folder_are_no_copy([Values] bool isLinked)
+    {
+        var root = Directory.CreateTempSubdirectory().FullName;
+        try
+        {
+            await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{root}/shared").FullName}/1", "");
+            await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{root}/other").FullName}/1", "");
+            Directory.CreateSymbolicLink($"{root}/1", "shared");
+            Directory.CreateSymbolicLink($"{root}/2", isLinked ? "shared" : "other");
+            _shop.ReportPaths(_ => HostPaths.Examine([$"{root}/1", $"{root}/2"]));
+            Assert.That(await IsRefusedAsync(Docker), Is.EqualTo(!isLinked));
+        }
+        finally
+        {
+            Directory.Delete(root, recursive: true);
+        }
+    }
+
+    [TestCase("./pg", true), TestCase("./copy/pg", false), TestCase("", false)]
+    public async Task A_swarmnet_client_is_refused_if_it_has_bound_the_copy_under_the_same_name(string name, bool isRefused)
+    {
+        var record = _shop.Cluster.State.Placements[HostPathPins.KeyOf(Database.Spec)];
+        var paths = record.Pin!.Paths.Add(new() { Source = "/srv/copy/pg", Name = name, IsWritable = true });
+        _shop.Cluster.Plane.Apply(Change.Update(record with { Pin = record.Pin with { Paths = paths } }));
+        Assert.That(await IsRefusedAsync("swarmnet"), Is.EqualTo(isRefused));
+    }
+
+    private async Task<bool> IsRefusedAsync(string userAgent)
+    {
+        _shop.Host.Client.DefaultRequestHeaders.UserAgent.ParseAdd(userAgent);
+        var reply = await _shop.Host.PostAsync($"/services/shop_db/update?version={Database.Meta.Version}", """
+            {"Name":"shop_db","Labels":{"com.docker.stack.namespace":"shop"},
+             "TaskTemplate":{"ContainerSpec":{"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/copy/pg","Target":"/data"}]}}}
+            """);
+        var isRefused = reply.Body.Contains("has data too", StringComparison.Ordinal);
+        Assert.That(Database.Spec.Template.Container.Mounts[0].Source, Is.EqualTo(isRefused ? "/srv/shop/pg" : "/srv/copy/pg"), reply.Body);
+        return isRefused;
+    }
+}
