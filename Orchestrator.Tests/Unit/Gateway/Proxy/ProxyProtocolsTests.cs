@@ -116,7 +116,7 @@ internal sealed class ProxyProtocolsTests
     }
 
     [Test]
-    public async Task A_stream_that_the_task_refuses_is_refused_to_the_caller_whose_library_retries_it()
+    public async Task A_stream_that_the_task_refuses_is_refused_to_the_caller_whose_library_retries_it([Values] bool isStillSending)
     {
         await using var rig = await StartAsync();
         using var listener = rig.ServeRaw();
@@ -124,7 +124,7 @@ internal sealed class ProxyProtocolsTests
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent([1]) { Headers = { ContentType = new("application/grpc") } },
+            Content = new OneByteContent(firstStaysOpen: isStillSending) { Headers = { ContentType = new("application/grpc") } },
         };
         var call = rig.Client.SendAsync(request);
         var streams = 0;
@@ -325,5 +325,28 @@ internal sealed class ProxyProtocolsTests
         }
 
         protected override bool TryComputeLength(out long length) => (length = 0) > 0;
+    }
+
+    /// <param name="firstStaysOpen">the first attempt's body ends only when its stream is reset</param>
+    private sealed class OneByteContent(bool firstStaysOpen) : HttpContent
+    {
+        private int _attempts;
+
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+            SerializeToStreamAsync(stream, context, CancellationToken.None);
+
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+        {
+            await stream.WriteAsync(new byte[] { 1 }, cancellationToken);
+            await stream.FlushAsync(cancellationToken);
+            if (firstStaysOpen && _attempts++ == 0)
+                await new TaskCompletionSource().Task.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
     }
 }

@@ -8,9 +8,18 @@ internal static class ForwardFailures
 {
     /// <summary>Whether the task has refused an HTTP/2 stream, or sent GOAWAY. HttpClient then sends the request again.
     /// YARP cannot copy the body twice and throws InvalidOperationException, which reveals the refusal.</summary>
-    public static bool IsStreamRefused(ForwarderError? error, Exchange exchange) =>
-        exchange.Outgoing.UsesHttp2 && error == ForwarderError.Request
-        && ExceptionOf(exchange)?.GetBaseException() is InvalidOperationException and not ObjectDisposedException;
+    /// <remarks>If the refusal has interrupted the copy, YARP reports that first, and the request's error last.
+    /// </remarks>
+    public static bool IsStreamRefused(ForwarderError? error, Exchange exchange)
+    {
+        if (!exchange.Outgoing.UsesHttp2 || error is not
+            (ForwarderError.Request or ForwarderError.RequestBodyClient or ForwarderError.RequestBodyDestination))
+            return false;
+        var ofRequest = ExceptionOf(exchange) is AggregateException { InnerExceptions: [_, var last] }
+            ? last
+            : ExceptionOf(exchange);
+        return ofRequest?.GetBaseException() is InvalidOperationException and not ObjectDisposedException;
+    }
 
     /// <returns>null if the forwarding has not failed. An error status from the task is not such a failure</returns>
     public static LocalReply? ReplyFor(ForwarderError error, Exchange exchange)
