@@ -8,7 +8,7 @@ internal sealed class MisplacedSettingTests
     private const string Policy = "{ repository: /backups, password-secret: restic }";
 
     [TestCase($"data: {{ x-swarmnet-bakup: {Policy} }}", "Did you mean x-swarmnet-backup")]
-    [TestCase($"data: {{ external: true, x-swarmnet-backups: {Policy} }}", "Did you mean x-swarmnet-backup")]
+    [TestCase($"data: {{}}, other: {{ external: true, x-swarmnet-backups: {Policy} }}", "Did you mean x-swarmnet-backup")]
     [TestCase("data: { x-swarmnet-autoscale: { max: 2 } }", "x-swarmnet-autoscale: has no effect")]
     [TestCase("data: { labels: [swarmnet.backup.schedule=@daily] }", "write the policy in x-swarmnet-backup")]
     [TestCase($"data: {{}}, other: {{ x-swarmnet-backup: {Policy} }}", "no service mounts this volume")]

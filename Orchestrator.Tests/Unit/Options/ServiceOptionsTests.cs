@@ -130,7 +130,7 @@ public sealed class ServiceOptionsTests
 
     [Test]
     public void Every_other_label_is_classified() => Assert.That(
-        LabelNames.OfCluster.Concat(LabelNames.OfNode).Concat(LabelNames.Generated).Concat([LabelNames.Prefix, LabelNames.SwarmModeTaskId]),
+        LabelNames.OfCluster.Concat(LabelNames.OfNode).Concat(LabelNames.Generated).Concat([LabelNames.Prefix, LabelNames.SwarmModeTaskId, LabelNames.Semantics, LabelNames.SwarmSemantics]),
         Is.EquivalentTo(typeof(LabelNames).GetFields().Select(field => (string)field.GetRawConstantValue()!)));
 
     private static ServiceSpec Spec(string service, string container = "") => new()

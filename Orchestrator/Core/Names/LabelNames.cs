@@ -97,7 +97,7 @@ public static class LabelNames
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
         DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure, RestartsWith,
-        NewMounts,
+        NewMounts, EngineDown,
     ];
 }
 
