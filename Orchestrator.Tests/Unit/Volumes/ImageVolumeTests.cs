@@ -9,8 +9,10 @@ using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
+using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Volumes;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Tasks;
 using Orchestrator.NodeAgent.Volumes;
 
@@ -530,6 +532,20 @@ internal sealed class ImageVolumeTests
         var refusal = Assert.Throws<StorageException>(
             () => _ = MoveRequests.Start(State, "app.data", null, State.Nodes["b"], "move", Cluster.Plane.Now));
         Assert.That(refusal.Message, Does.Contain("cannot change nodes"));
+    }
+
+    [Test]
+    public void A_volume_that_was_deleted_before_it_got_its_identity_counts_as_missing()
+    {
+        CreateAndWrite();
+        var (copy, task) = (State.Volumes.Values.Single(), Running);
+        Cluster.Plane.Apply(Change.Update(copy with { IsLabelled = false }));
+        Cluster.Report("a", _ => new());
+        var error = EngineVolumes.MissingMessage(VolumeReference.To(copy), copy.NodeId, found: null);
+        var status = task.Status.WithError(error) with { Timestamp = Cluster.Plane.Now };
+
+        Cluster.Plane.Apply([.. StatusDecision.Decide(State, [new(copy.NodeId, new() { TaskId = task.Id, Status = status })], Cluster.Plane.Now)]);
+        Assert.That(new VolumeUsers(State).IsMissing(State.Volumes.Values.Single()));
     }
 
     private void ReportIdentity(string node, string engineName, VolumeIdentity identity)

@@ -21,6 +21,7 @@ internal sealed class ImageVolumeReports(
             if (applies)
             {
                 EvictIfMisplaced(task);
+                NoteDeleted(task);
                 CompleteFailover(task);
             }
             foreach (var volume in task.Status.Volumes)
@@ -45,6 +46,17 @@ internal sealed class ImageVolumeReports(
 
         bool IsNeededElsewhere(Volume copy) =>
             copy.NodeId != task.NodeId && !KeptVolumes.MayLeaveBehind(state, service, copy);
+    }
+
+    /// <summary>An anonymous volume counts as missing only once its node should list it. One that was deleted before it
+    /// got its identity is never listed, so only the error of a waiting task shows that it is gone.</summary>
+    private void NoteDeleted(ServiceTask task)
+    {
+        foreach (var stored in task.Status.Error.Length == 0 ? [] : KeptVolumes.Of(state, task))
+            if (volumes.ActiveOn(stored.Name, stored.NodeId) is { IsLabelled: false } copy
+                && VolumeInventory.IsAnonymous(copy.EngineName)
+                && task.Status.Error.Contains($"volume {copy.EngineName} was deleted", StringComparison.Ordinal))
+                volumes.Put(copy with { IsLabelled = true });
     }
 
     /// <summary>A copy stays with its replica until that has started elsewhere, because its node may return.</summary>

@@ -2,6 +2,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Tasks;
 using Orchestrator.NodeAgent.Volumes;
 
@@ -79,7 +80,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
             throw new RuntimeException(
                 _rejectedImages.Remove(image) ? RuntimeFailure.Rejected : RuntimeFailure.Pending, $"no image {image}");
         if (task.RequiredVolumes.FirstOrDefault(volume => Find(volume) is null) is { } missing)
-            throw new RuntimeException(RuntimeFailure.Pending, $"volume {missing.EngineName} is missing");
+            throw RuntimeException.Pending(
+                EngineVolumes.MissingMessage(missing, host.Id, _volumes.GetValueOrDefault(missing.EngineName)?.Entry));
         foreach (var mount in Specs.VolumeMountsOf(task.Template))
             CreateIfMissing(
                 IsAtImagePath(task, mount) ? ImageVolumeOf(task) : Specs.VolumeOf(task.Namespace, task.ServiceName, mount, task.Slot),
