@@ -48,6 +48,20 @@ public sealed class StackDeployTests
     [TearDown]
     public async Task StopAsync() => await daemon.DisposeAsync();
 
+    [TestCase(19, "deploy -d", "", true)]
+    [TestCase(19, "deploy -d", ":ro", false)]
+    [TestCase(19, "diff", "", false)]
+    [TestCase(20, "deploy -d", "", false)]
+    public async Task A_writable_path_waits_for_managers_that_bind_it_to_a_node(int format, string verb, string mode, bool isRefused)
+    {
+        Empty();
+        daemon.On(FakeDaemon.Features, $$"""{"ClusterFormat":{{format}}}""").On("GET /swarmnet/v1/paths/nodes", """{"OnLocalDisk":true}""");
+        var outcome = await new StackFolder(daemon, $"services: {{db: {{image: app, volumes: ['/srv/db:/data{mode}']}}}}")
+            .RunAsync($"{verb} --resolve-image never shop");
+        Assert.That(outcome.Error.Contains("/srv/db: upgrade the managers first", StringComparison.Ordinal), Is.EqualTo(isRefused), outcome.Error);
+        Assert.That(daemon.Seen.Any(request => request.Path == "/services/create"), Is.EqualTo(!isRefused && verb != "diff"), outcome.Error);
+    }
+
     [Test]
     public async Task Stack_objects_are_created_in_dependency_order()
     {

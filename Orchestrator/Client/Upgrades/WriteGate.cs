@@ -61,6 +61,15 @@ internal sealed class WriteGate(bool isOpen)
         }
     }
 
+    /// <summary>For a change that is safe only under a rule that managers of the previous release lack.</summary>
+    /// <param name="missingRule">what those managers would not do, as the predicate of a sentence</param>
+    /// <exception cref="CliException">the managers must be upgraded first</exception>
+    public async Task RequireCurrentAsync(ApiClient api, string missingRule, CancellationToken ct)
+    {
+        if (!isOpen && await ReadFormatAsync(api, ct) == UpgradeGate.OldestWritableFormat)
+            throw UpgradeErrors.PreviousCluster(missingRule);
+    }
+
     /// <summary>A retried request must not pass only because the daemon was restarting during the check.</summary>
     private static bool IsInconclusive(Task<bool> check) => check.IsCompletedSuccessfully
         ? !check.Result

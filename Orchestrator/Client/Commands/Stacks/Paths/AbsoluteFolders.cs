@@ -17,11 +17,17 @@ internal static class AbsoluteFolders
         binds.RemoveAll(bind => bind.Change.Current is not null);
         var writes = binds.FindAll(bind => !bind.Mount.ReadOnly && !HasSeveralPods(bind.Change.Desired));
         foreach (var bindsOfPath in binds.GroupBy(bind => bind.Path))
-            if (writes.Exists(write => MountSources.Overlap(write.Path, bindsOfPath.Key))
-                && await cli.Api.FindPathsAsync([bindsOfPath.Key], ct)
-                    is { OnLocalDisk: true, Nodes.Count: 0, IsComplete: true })
+        {
+            var path = bindsOfPath.Key;
+            if (!writes.Exists(write => MountSources.Overlap(write.Path, path))
+                || await cli.Api.FindPathsAsync([path], ct) is not { OnLocalDisk: true } locations)
+                continue;
+            if (cli.Address.Gate is { } gate)
+                await gate.RequireCurrentAsync(cli.Api, $"would not keep a service on the node of {path}", ct);
+            if (locations is { Nodes.Count: 0, IsComplete: true })
                 foreach (var bind in bindsOfPath)
                     bind.AllowCreation();
+        }
     }
 
     /// <summary>Skips global services, project paths, templates, and paths without data, such as /proc.</summary>
