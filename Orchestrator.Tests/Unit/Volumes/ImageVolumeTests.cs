@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
@@ -546,6 +547,26 @@ internal sealed class ImageVolumeTests
 
         Cluster.Plane.Apply([.. StatusDecision.Decide(State, [new(copy.NodeId, new() { TaskId = task.Id, Status = status })], Cluster.Plane.Now)]);
         Assert.That(new VolumeUsers(State).IsMissing(State.Volumes.Values.Single()));
+    }
+
+    [Test]
+    public void A_first_write_rejects_a_concurrent_placement_of_the_replica()
+    {
+        Create();
+        var old = Running;
+        var next = old with
+        {
+            Id = new("next"), Meta = ObjectMeta.New(Cluster.Plane.Now), NodeId = null, RunningSince = null,
+            Status = new() { State = TaskState.Pending },
+        };
+        _written.Add(_mounted[old.Id]);
+        var update = new TaskStatusUpdate { TaskId = old.Id, Status = old.Status with { Volumes = Observe(old, TaskState.Running) } };
+        var report = StatusDecision.Decide(State, [new(old.NodeId!.Value, update)], Cluster.Plane.Now);
+        Cluster.Plane.Apply(Change.Create(next));
+        var placement = new SchedulingController().Decide(new(State, Cluster.Plane.Now, Cluster.Plane.Ids), "pending").Parts.Single();
+
+        Cluster.Plane.Apply([.. report]);
+        Assert.That(Cluster.Plane.Propose(placement).Accepted, Is.False);
     }
 
     private void ReportIdentity(string node, string engineName, VolumeIdentity identity)

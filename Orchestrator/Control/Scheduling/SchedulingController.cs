@@ -82,7 +82,7 @@ public sealed class SchedulingController : IController
         var decision = _scheduler.Decide(
             context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
         (_events, _lastDecisionState, _lastPlaced) = (RequeueEvents.None, context.State, decision.Placed);
-        var assignments = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
+        var assignments = InBatches(decision.Placed).Select(batch => Assign(context.State, batch, context.Now));
         var preempted = decision.Preempted.Select(item => Evict(item, decision, context.Now));
         var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet(); // Evict stores their reasons
         var unschedulable = decision.Refused.Where(item => HasChanged(item) && !preemptors.Contains(item.Task.Id))
@@ -112,7 +112,7 @@ public sealed class SchedulingController : IController
     }
 
     /// <summary>Requires the nodes to be unchanged, so a node drained or removed meanwhile gets no task.</summary>
-    private static Transaction Assign(ImmutableArray<Placed> batch, DateTimeOffset now)
+    private static Transaction Assign(StateSnapshot state, ImmutableArray<Placed> batch, DateTimeOffset now)
     {
         var status = new TaskStatus
         {
@@ -136,8 +136,18 @@ public sealed class SchedulingController : IController
             .Select(VolumeChangeSet.ChangeOf);
         var pins = batch.Where(placed => !placed.Pins.IsEmpty).SelectMany(placed => placed.Pins)
             .DistinctBy(record => record.Key).Select(Change.Update);
-        return new Transaction { Changes = [.. nodes, .. volumes, .. pins, .. tasks] };
+        return new Transaction { Changes = [.. nodes, .. Predecessors(state, batch), .. volumes, .. pins, .. tasks] };
     }
+
+    /// <summary>The status with a predecessor's first write to an image's volume binds the replica to that node, so it
+    /// must reject a placement that has not seen it.</summary>
+    private static IEnumerable<Change> Predecessors(StateSnapshot state, ImmutableArray<Placed> batch) =>
+        from service in batch.GroupBy(placed => placed.Task.ServiceId, placed => placed.Task.SlotKey)
+        let slots = service.ToHashSet()
+        from task in state.TasksOf(service.Key).Values
+        where !task.Status.Volumes.IsEmpty && !task.Status.State.IsTerminal() && slots.Contains(task.SlotKey)
+            && KeptVolumes.MayYetKeep(state, task)
+        select Change.Precondition(task);
 
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>
     private static Transaction Evict(Preempted item, SchedulingDecision decision, DateTimeOffset now)
