@@ -76,7 +76,7 @@ internal sealed class ImageVolumeObservationTests
         container.Mounts!.Add(new()
         {
             Type = inner == "volume" ? "volume" : "bind", Name = "content", Destination = "/srv/content", RW = isWritable,
-            Source = inner == "file" ? Environment.ProcessPath : _root,
+            Source = inner == "file" ? Environment.ProcessPath! : _root,
         });
 
         Assert.That(AnonymousVolumes.OfImage(container, "").SelectMany(found => found.MountPoints), Is.EqualTo(isReported ? ["content"] : Array.Empty<string>()));

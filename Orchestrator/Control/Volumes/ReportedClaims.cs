@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Core.Guesses;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Volumes;

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Keeps a database on shared storage from failing over while its server may still run. A node that is down

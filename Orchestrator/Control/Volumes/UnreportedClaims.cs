@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Any image may turn out to be a database when its task is prepared (<see cref="ReportedClaims"/>). The

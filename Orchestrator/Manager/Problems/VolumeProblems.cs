@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Problems;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Stacks.Planning;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Nodes;

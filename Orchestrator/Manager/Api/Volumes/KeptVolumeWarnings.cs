@@ -1,6 +1,5 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes;
 

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
 

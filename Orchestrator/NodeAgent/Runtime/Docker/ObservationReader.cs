@@ -52,7 +52,8 @@ internal static class ObservationReader
     {
         if (ClaimOf(details) is not { } claim)
             return null;
-        var isShared = details.Mounts.Any(mount => mount is { Type: "bind", Source: { } path, Destination: { } target }
+        var isShared = (details.Mounts ?? []).Any(mount =>
+            mount is { Type: "bind", Source: { } path, Destination: { } target }
             && (claim.Target.Length == 0 ? DatabaseServers.IsUsualDataTarget(target) : target == claim.Target)
             && FileSystems.IsShared(path + claim.Path));
         return claim with { IsOnSharedFileSystem = isShared };

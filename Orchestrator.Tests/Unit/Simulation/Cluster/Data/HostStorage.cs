@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime;

@@ -3,7 +3,6 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
