@@ -106,7 +106,7 @@ public sealed class SpecRoundTripTests
             // Set by the managers, not by clients.
             MatchesEitherDay = false,
             HasAutomaticOrder = false,
-            HasDataDefaults = false,
+            HasSafeDefaults = false,
             MayFinish = false,
             Namespace = "",
             Restrictions = default,

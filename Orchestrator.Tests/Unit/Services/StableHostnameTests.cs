@@ -55,7 +55,7 @@ public sealed class StableHostnameTests
     {
         Cluster.Create("mq", VolumeCluster.Named("data"), change: spec => spec with
         {
-            HasDataDefaults = isNew, Template = spec.Template with { Container = spec.Template.Container with { Image = "rabbitmq:4" } },
+            HasSafeDefaults = isNew, Template = spec.Template with { Container = spec.Template.Container with { Image = "rabbitmq:4" } },
         });
         var warnings = await _shop.SucceedAsync("service update -d --force mq");
         Assert.That((await NameAsync(), warnings.Contains("--hostname", StringComparison.Ordinal)), Is.EqualTo((isNew ? "mq-1" : "", !isNew)));
@@ -67,7 +67,7 @@ public sealed class StableHostnameTests
     {
         Cluster.Create("mq", VolumeCluster.Named("data"), change: spec => spec with
         {
-            HasDataDefaults = false, Template = spec.Template with { Container = spec.Template.Container with { Image = "rabbitmq:4" } },
+            HasSafeDefaults = false, Template = spec.Template with { Container = spec.Template.Container with { Image = "rabbitmq:4" } },
         });
         Cluster.Plane.Apply(Change.Update(Current with { Status = Current.Status with { Container = new() { ContainerId = "0123456789abcdef" } } }));
         Assert.That(await _shop.SucceedAsync($"service update -d {flags} mq"), advice is null ? Does.Not.Contain("RabbitMQ") : Does.Contain(advice));

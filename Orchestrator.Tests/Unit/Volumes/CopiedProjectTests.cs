@@ -28,7 +28,7 @@ internal sealed class CopiedProjectTests
     [Test]
     public async Task A_stored_service_is_protected_too()
     {
-        _shop.Cluster.Plane.Apply(Change.Update(Database with { Spec = Database.Spec with { HasDataDefaults = false } }));
+        _shop.Cluster.Plane.Apply(Change.Update(Database with { Spec = Database.Spec with { HasSafeDefaults = false } }));
         Assert.That(await IsRefusedAsync(Docker));
     }
 

@@ -293,7 +293,7 @@ public sealed class ReportedDatabaseTests
         Mount mount = new() { Type = MountType.Volume, Source = "nfs", Target = Directory, Volume = new() { Driver = new() { Name = "nas" } } };
         Cluster.Create("db", mount, change: spec => spec with
         {
-            HasDataDefaults = false, Template = new() { Container = spec.Template.Container with { Image = "postgres" } },
+            HasSafeDefaults = false, Template = new() { Container = spec.Template.Container with { Image = "postgres" } },
         });
         AssertFailsOver("db");
     }

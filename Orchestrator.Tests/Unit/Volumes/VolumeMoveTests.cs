@@ -258,7 +258,7 @@ public sealed class VolumeMoveTests
     [Test]
     public void A_drain_moves_replicas_with_the_copy_that_they_share()
     {
-        var web = Cluster.Create("web", Named("data"), replicas: 3, spec => spec with { HasDataDefaults = true });
+        var web = Cluster.Create("web", Named("data"), replicas: 3, spec => spec with { HasSafeDefaults = true });
         var home = Cluster.NodesOf(web)[..1];
         _moves.Drain(home);
         _moves.Run();

@@ -73,7 +73,7 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
         if (!ReferenceEquals(member, spec) || _old is null)
             return paths;
         var earlier = MayPin(_old).ToList();
-        return paths.Where(path => _old.HasDataDefaults
+        return paths.Where(path => _old.HasSafeDefaults
             && !earlier.Exists(old => old.Source == path.Source && (old.IsWritable || !path.IsWritable)));
     }
 
@@ -102,7 +102,7 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
             return [];
         return new StackObjects(state, stack).Services
             .Where(peer => peer.Revision == 1 && !StatesSwarm(peer.Spec))
-            .Where(peer => peer.Spec.HasDataDefaults || !state.AllowsNewFields())
+            .Where(peer => peer.Spec.HasSafeDefaults || !state.AllowsNewFields())
             .Where(peer => state.TasksOf(peer.Id).Values.All(task => task.NodeId is null)).Select(peer => peer.Spec);
 
         static bool MayShareNode(ServiceSpec spec) => spec.Template.HasMounts() || !Dependencies.Of(spec).IsEmpty;
@@ -112,7 +112,7 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
     /// service keeps them, because it may get the label from a file that has not changed.</summary>
     private IEnumerable<Change> Release(DateTimeOffset now)
     {
-        if ((_old is not null && (!_old.HasDataDefaults || StatesSwarm(_old)))
+        if ((_old is not null && (!_old.HasSafeDefaults || StatesSwarm(_old)))
             || HostPathPins.StoredFor(state, spec) is not { Paths.IsEmpty: false } pin)
             return [];
         var kept = pin.Paths.RemoveAll(path => path.Name.Length == 0);

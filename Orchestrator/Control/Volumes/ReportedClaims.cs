@@ -46,7 +46,7 @@ public static class ReportedClaims
         if (hasData && !claims.Any(IsCoveredBy))
             claims = claims.RemoveAll(claim => HasSameTarget(claim) && claim.Scope == ClaimScope.Service).Add(reported);
         // An image with a database's name is known at admission, which gives its replicas a copy per node.
-        if (reported.Target.Length == 0 && defaults.Claims.IsEmpty && spec.HasDataDefaults)
+        if (reported.Target.Length == 0 && defaults.Claims.IsEmpty && spec.HasSafeDefaults)
             claims = claims.AddRange(LikelyDataOf(spec.Template.Container).Select(
                 mount => reported with { Target = mount.Target, Scope = ClaimScope.Service }));
         if (reported.IsOnSharedFileSystem)

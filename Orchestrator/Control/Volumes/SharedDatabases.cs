@@ -18,7 +18,7 @@ public static class SharedDatabases
 
     /// <summary>The replicas of a stored service keep failing over, and Kubernetes workloads have their own rules.
     /// </summary>
-    public static bool AppliesTo(ServiceSpec spec) => spec.HasDataDefaults
+    public static bool AppliesTo(ServiceSpec spec) => spec.HasSafeDefaults
         && !spec.Labels.ContainsKey(WorkloadLabels.Origin) && !ServiceOptions.Exclusive.Of(spec);
 
     /// <param name="old">a task that <see cref="AwaitsNode"/></param>

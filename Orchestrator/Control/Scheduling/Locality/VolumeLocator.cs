@@ -88,7 +88,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return new VolumeLocation(path.Source, [.. nodes]) { Path = path };
     }
 
-    private bool HasNewPath(ServiceSpec spec) => spec.HasDataDefaults && AbsolutePaths.MayPin(spec).Any()
+    private bool HasNewPath(ServiceSpec spec) => spec.HasSafeDefaults && AbsolutePaths.MayPin(spec).Any()
         && HostPathPins.Of(state, spec) is not ({ IsConfirmed: true } or { HasProjectPaths: true });
 
     /// <summary>A pin is only a guess until a task has run on its node, or a user has chosen the node. The guess is

@@ -14,7 +14,7 @@ public static class DataDefaults
         spec.Labels.GetValueOrDefault(LabelNames.Semantics) != Swarm && !spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
     /// <summary>For the defaults that would move the tasks of a stored service.</summary>
-    public static bool ApplyToNew(ServiceSpec spec) => spec.HasDataDefaults && ApplyTo(spec);
+    public static bool ApplyToNew(ServiceSpec spec) => spec.HasSafeDefaults && ApplyTo(spec);
 
     /// <returns>an error if the label has another value; otherwise null</returns>
     public static string? Validate(ServiceSpec spec) =>

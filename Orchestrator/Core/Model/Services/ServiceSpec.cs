@@ -33,9 +33,9 @@ public sealed record ServiceSpec
     /// is created, so older records keep stop-first. Not part of the API.</summary>
     [Key(10)] public bool HasAutomaticOrder { get; init; }
 
-    /// <summary>Whether the service gets the data defaults that would change a running one, such as its placement or
-    /// host name. Managers set this when a service is created. Not part of the API.</summary>
-    [Key(11)] public bool HasDataDefaults { get; init; }
+    /// <summary>Whether the service gets the defaults that would change a running one, such as its placement, host name
+    /// or access. Managers set this when a service is created. Not part of the API.</summary>
+    [Key(11)] public bool HasSafeDefaults { get; init; }
 
     /// <summary>The service's Compose file does not show whether it is a server or a setup step, so its first run
     /// decides. The request that creates the service sets this. Not part of the API's spec.</summary>

@@ -21,7 +21,7 @@ public static class StableHostnames
     /// <summary>Whether the service's tasks get such a name if they keep data. The tasks of a stored service keep their
     /// unique names. Tasks in the network of their node or of another task have its host name.</summary>
     public static bool ApplyTo(ServiceSpec spec) =>
-        spec is { HasDataDefaults: true, Mode.IsJob: false, Template.Container.Hostname.Length: 0 }
+        spec is { HasSafeDefaults: true, Mode.IsJob: false, Template.Container.Hostname.Length: 0 }
         && !spec.Labels.ContainsKey(WorkloadLabels.Origin)
         && !spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host)
         && !Dependencies.Of(spec).Any(dependency => dependency.Network);

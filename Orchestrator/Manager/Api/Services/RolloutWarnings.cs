@@ -53,7 +53,7 @@ internal static class RolloutWarnings
 
     /// <summary>A stored service gets no <see cref="StableHostnames">stable host name</see>.</summary>
     private static bool LosesQueuesWithEachTask(ServiceSpec spec) =>
-        spec is { HasDataDefaults: false, Template.Container: { Hostname: "", Mounts.IsEmpty: false } container }
+        spec is { HasSafeDefaults: false, Template.Container: { Hostname: "", Mounts.IsEmpty: false } container }
         && DatabaseImages.NameOf(container.Image) == "rabbitmq"
         && !container.Env.Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal)
             && text.Contains('@', StringComparison.Ordinal));

@@ -58,7 +58,7 @@ internal static class ServiceWrites
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
         spec = spec with
         {
-            Namespace = manager.Namespace, HasAutomaticOrder = true, HasDataDefaults = manager.State.AllowsNewFields(),
+            Namespace = manager.Namespace, HasAutomaticOrder = true, HasSafeDefaults = manager.State.AllowsNewFields(),
             MayFinish = spec.MayFinish && SetupSteps.Allows(spec) && manager.State.AllowsNewFields(),
         };
         SpecValidator.Check(spec);
@@ -266,7 +266,7 @@ internal static class ServiceWrites
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(spec, old.Spec);
-        spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasDataDefaults = old.Spec.HasDataDefaults };
+        spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasSafeDefaults = old.Spec.HasSafeDefaults };
         spec = spec with { MayFinish = old.Spec.MayFinish };
         var shown = DefaultsMapper.FilledSpecOf(state, old, userAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));

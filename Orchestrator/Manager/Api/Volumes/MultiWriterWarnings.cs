@@ -22,8 +22,8 @@ internal static class MultiWriterWarnings
         var prefix = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
         var writer = isDeclared ? "task" : "database server";
-        var isNew = state.ServiceNamed(spec.Name)?.Spec.HasDataDefaults ?? state.AllowsNewFields();
-        var awaitsNode = SharedDatabases.AppliesTo(spec with { HasDataDefaults = isNew })
+        var isNew = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? state.AllowsNewFields();
+        var awaitsNode = SharedDatabases.AppliesTo(spec with { HasSafeDefaults = isNew })
             && DatabaseServers.KindOf(spec.Template.Container) is not (DatabaseKind.None or DatabaseKind.Redis);
         if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec) && !awaitsNode)
             yield return $"{prefix}if its node is cut off, a second {writer} starts on the shared {data} while "

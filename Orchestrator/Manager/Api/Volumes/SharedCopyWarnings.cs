@@ -49,7 +49,7 @@ internal static class SharedCopyWarnings
     {
         spec = spec with
         {
-            HasDataDefaults = state.ServiceNamed(spec.Name)?.Spec.HasDataDefaults ?? state.AllowsNewFields(),
+            HasSafeDefaults = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? state.AllowsNewFields(),
         };
         return ContainerOptions.IsSingleCopy(mount)
             ? VolumeFailover.Of(state, spec) == FailoverPolicy.Never

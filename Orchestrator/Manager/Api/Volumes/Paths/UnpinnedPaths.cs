@@ -14,7 +14,7 @@ internal static class UnpinnedPaths
     public static IEnumerable<string> WarningsAfterWrite(
         StateSnapshot state, ServiceId id, ServiceSpec? previous, string? userAgent)
     {
-        if (previous is not { HasDataDefaults: false } || state.Service(id) is not { Spec: var spec } service
+        if (previous is not { HasSafeDefaults: false } || state.Service(id) is not { Spec: var spec } service
             || UnpinnedPathOf(state, service) is not { } path)
             yield break;
         if (!UserAgents.IsDocker(userAgent) && HostPathPins.HostPathsOf(previous).Any(old => old.Source == path))
@@ -58,7 +58,7 @@ internal static class UnpinnedPaths
         if (!spec.Template.HasMounts() || HostPathPins.Of(state, spec) is not null)
             return null;
         // A new service has no pin if its path is on a shared file system, or if its replicas have spread.
-        if (spec.HasDataDefaults && state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))?.NodeOf(2) is null)
+        if (spec.HasSafeDefaults && state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))?.NodeOf(2) is null)
             return null;
         var mounts = new ServicePaths(spec, AbsolutePaths.MayPin(spec).Where(path => path.IsWritable));
         if (mounts.Paths.IsEmpty
