@@ -57,6 +57,15 @@ public sealed class SwarmEndpointTests
         Assert.That(host.Node.Init, Is.Null);
     }
 
+    [TestCase("{}", "10.80.0.0/12", true)]
+    [TestCase("""{"DefaultAddrPool":[]}""", "10.80.0.0/12", true)]
+    [TestCase("""{"DefaultAddrPool":["10.0.0.0/8"]}""", "10.0.0.0/8", false)]
+    public async Task A_new_cluster_stores_its_pool_which_by_default_avoids_those_of_clouds(string body, string pool, bool isDefault)
+    {
+        Assert.That((await host.PostAsync("/swarm/init", body)).Status, Is.EqualTo(200));
+        Assert.That((host.Node.Init!.Spec.AddressPools.Single(), host.Node.Init.Spec.HasDefaultPools), Is.EqualTo((pool, isDefault)));
+    }
+
     [Test]
     public async Task Init_chooses_the_addresses_of_networks()
     {

@@ -47,6 +47,35 @@ public sealed class NetworkGrowthTests
         Assert.That(Decide(), Is.Empty);
     }
 
+    [TestCase("10.7.0.0/24")]
+    [TestCase("10.7.0.0/024")]
+    public void A_service_does_not_grow_a_full_network_with_an_explicit_subnet(string subnet)
+    {
+        Fill(subnet);
+        plane.AddNetwork("stated", spec => spec with { Pools = [new AddressPool { Subnet = "10.8.0.0/24" }] });
+        plane.AddNetwork("empty");
+        Assert.That(GrowthFor("net", "stated", "empty"), Is.Empty);
+    }
+
+    [Test]
+    public void A_service_grows_only_its_full_automatic_network()
+    {
+        Fill();
+        plane.AddNetwork("stated", spec => spec with { Pools = [new AddressPool { Subnet = "10.8.0.0/24" }] });
+        plane.AddNetwork("empty");
+        Assert.That(GrowthFor("net", "stated", "empty"), Is.EqualTo(["net"]));
+    }
+
+    [TestCase(true, "", "10.80.0.0/24")]
+    [TestCase(true, "10.0.0.0/8", "172.16.0.0/24")]
+    [TestCase(false, "10.0.0.0/8", "10.80.0.0/24")]
+    public void Only_a_pool_that_the_user_has_not_chosen_gives_way_to_routes(bool isDefault, string route, string subnet)
+    {
+        plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { AddressPools = [Defaults.AddressPool], HasDefaultPools = isDefault } });
+        AddNode("b", 2, route);
+        Assert.That(plane.AddNetwork("net").Subnet, Is.EqualTo(subnet));
+    }
+
     [Test]
     public void An_outdated_node_holds_growth_back_and_gets_no_task_of_a_grown_network()
     {
@@ -96,6 +125,20 @@ public sealed class NetworkGrowthTests
         Assert.That(
             Orchestrator.Manager.Api.Doctor.NetworkDiagnosis.Of(plane.State).Single().Summary,
             Is.EqualTo("subnet 10.0.0.0/24 of network ingress overlaps the route to 10.0.0.0/16 on node b"));
+    }
+
+    /// <returns>the names of the networks that grow for a new service on these networks</returns>
+    private string[] GrowthFor(params string[] networks)
+    {
+        var template = new TaskTemplate
+        {
+            Container = new ContainerSpec { Image = "app" },
+            Networks = [.. networks.Select(name => new NetworkAttachment { Network = plane.State.NetworkNamed(name)!.Key })],
+        };
+        var service = new Service { Id = new ServiceId("new"), Spec = new ServiceSpec { Name = "new", Template = template } };
+        var isAllocated = ServiceAllocator.TryAllocateGrowing(plane.State, service, out _, out var growth, out var problem);
+        Assert.That(isAllocated, Is.EqualTo(!growth.IsEmpty), problem);
+        return [.. growth.Select(change => change.Value).OfType<SwarmNetwork>().Select(network => network.Spec.Name)];
     }
 
     private Node AddNode(string name, int number, params string[] routes) => plane.AddNode(name, node => node with

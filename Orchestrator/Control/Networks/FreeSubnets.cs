@@ -12,7 +12,7 @@ public sealed class FreeSubnets(StateSnapshot state, ClusterSpec spec, IEnumerab
     private readonly List<AddressBlock> _taken = [.. state.Networks.Values.SelectMany(Subnets.Of)];
 
     public static ImmutableArray<string> PoolsOf(ClusterSpec spec) =>
-        spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools;
+        spec.AddressPools.IsEmpty ? Defaults.UnstoredAddressPools : spec.AddressPools;
 
     /// <summary>The node's IPv4 routes and addresses.</summary>
     public static IEnumerable<AddressBlock> RoutesOf(Node node)
@@ -32,7 +32,7 @@ public sealed class FreeSubnets(StateSnapshot state, ClusterSpec spec, IEnumerab
     {
         if (Find(_pools, prefix, []) is not { } fallback) // disregards all routes
             return null;
-        var pools = spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
+        var pools = spec.HasDefaultPools || spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
         // Each attempt avoids only the routes with at least this prefix length, and so fewer than the one before.
         var attempts = _routes.Select(route => route.Prefix).Distinct().Order()
             .Select(minPrefix => Find(pools, prefix, _routes.Where(route => route.Prefix >= minPrefix)));

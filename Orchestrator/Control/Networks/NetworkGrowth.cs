@@ -9,16 +9,16 @@ public static class NetworkGrowth
     public static bool IsDue(StateSnapshot state, SwarmNetwork network) =>
         IsAutomatic(network) && IsNearlyFull(state, network);
 
-    /// <summary>Adds a subnet to each of the networks that can grow, to double its addresses.</summary>
-    /// <param name="nearlyFull">see <see cref="IsDue"/></param>
-    public static ImmutableArray<Change> Of(StateSnapshot state, ImmutableArray<SwarmNetwork> nearlyFull)
+    /// <summary>Adds a subnet to each of the networks that is due and can grow, to double its addresses.</summary>
+    public static ImmutableArray<Change> Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
-        if (nearlyFull.Length == 0 || OutdatedNodeOf(state) is not null || state.Cluster is not { } cluster)
+        SwarmNetwork[] due = [.. networks.Where(network => IsDue(state, network))];
+        if (due.Length == 0 || OutdatedNodeOf(state) is not null || state.Cluster is not { } cluster)
             return [];
         var free = new FreeSubnets(state, cluster.Spec, state.Nodes.Values);
         ImmutableArray<Change> changes =
         [
-            .. from network in nearlyFull
+            .. from network in due
                let prefixLength = 31 - (int)UInt128.Log2(AddressSpace.Of(network).Count) // 254 addresses give /24
                let subnet = free.Take(prefixLength)
                where subnet is not null
@@ -46,8 +46,8 @@ public static class NetworkGrowth
     }
 
     /// <summary>The subnet was allocated from the cluster's address pools, not given with <c>--subnet</c>.</summary>
-    private static bool IsAutomatic(SwarmNetwork network) =>
-        network.Subnet.Length > 0 && network.Spec.Pools.All(pool => pool.Subnet != network.Subnet);
+    private static bool IsAutomatic(SwarmNetwork network) => network.Subnet.Length > 0
+        && !network.Spec.Pools.Any(pool => AddressBlock.TryParse(pool.Subnet, out var stated, out _) && !stated.IsIpv6);
 
     /// <summary>Such a node might send the traffic for an extra subnet out of the cluster.</summary>
     private static Node? OutdatedNodeOf(StateSnapshot state) =>

@@ -59,7 +59,13 @@ public static class Defaults
     /// <summary>The prefix length of automatically allocated subnets.</summary>
     public const int SubnetSize = 24;
 
-    public static readonly ImmutableArray<string> AddressPools = ["10.0.0.0/8"];
+    /// <summary>The pool of a new cluster. A subnet hides the machines with the same addresses from tasks, and a host
+    /// has no route that reveals a cloud's private network. So the pool avoids the start of 10.0.0.0/8, and its part
+    /// from 10.96.0.0 on, where clouds and Kubernetes have their defaults. It is a private range.</summary>
+    public const string AddressPool = "10.80.0.0/12";
+
+    /// <summary>The pools of a cluster that has stored none.</summary>
+    public static readonly ImmutableArray<string> UnstoredAddressPools = ["10.0.0.0/8"];
 
     /// <summary>How long a task's crash or kill counts towards a problem.</summary>
     public static readonly TimeSpan FailureWindow = TimeSpan.FromHours(1);

@@ -13,7 +13,8 @@ internal static class ClusterInit
         [
             .. ClusterJoinCommand.NodeFlags(),
             Flag.Text("--data-path-port", "UDP port for overlay traffic (default 4789)", "uint"),
-            Flag.List("--default-addr-pool", "Address pool for the subnets of networks (default 10.0.0.0/8)", "subnet"),
+            Flag.List("--default-addr-pool", "Address pool for the subnets of networks (default 10.80.0.0/12)",
+                "subnet"),
             Flag.Text("--default-addr-pool-mask-length", "Prefix length of subnets from the address pool (default 24)",
                 "int"),
             .. ClusterSettings.Options(),

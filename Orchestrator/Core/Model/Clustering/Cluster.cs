@@ -68,7 +68,7 @@ public sealed record ClusterSpec
     /// <summary>The fraction by which a node's CPU and memory may be overcommitted: 0.1 = 10% more.</summary>
     [Key(7)] public double Overcommit { get; init; }
 
-    /// <summary>The pools for network subnets; empty = <see cref="Defaults.AddressPools"/>.</summary>
+    /// <summary>The pools for network subnets; empty = <see cref="Defaults.UnstoredAddressPools"/>.</summary>
     [Key(8)] public ImmutableArray<string> AddressPools { get; init; } = [];
 
     [Key(9)] public int SubnetSize { get; init; } = Defaults.SubnetSize;
@@ -83,4 +83,7 @@ public sealed record ClusterSpec
 
     /// <summary><c>USER:PASSWORD</c> or a bearer token for autoscaling queries. A secret: never shown.</summary>
     [Key(16)] public string PrometheusCredentials { get; init; } = "";
+
+    /// <summary>The user has not chosen the stored <see cref="AddressPools"/>.</summary>
+    [Key(17)] public bool HasDefaultPools { get; init; }
 }

@@ -11,11 +11,16 @@ internal static class AddressSettings
 
     public static ClusterSpec FromDto(SwarmInitDto dto, ClusterSpec spec)
     {
-        var pools = Wire.Strings(dto.DefaultAddrPool);
+        var stated = Wire.Strings(dto.DefaultAddrPool);
+        var pools = stated.IsEmpty ? [Defaults.AddressPool] : stated;
         var size = dto.SubnetSize == 0 ? Defaults.SubnetSize : (int)Math.Min(dto.SubnetSize, int.MaxValue);
-        return Subnets.ProblemOfPools(pools.IsEmpty ? Defaults.AddressPools : pools, size) is { } problem
+        return Subnets.ProblemOfPools(pools, size) is { } problem
             ? throw ApiException.Bad(problem)
-            : spec with { AddressPools = pools, SubnetSize = size, DataPort = DataPort(dto.DataPathPort) };
+            : spec with
+            {
+                AddressPools = pools, HasDefaultPools = stated.IsEmpty, SubnetSize = size,
+                DataPort = DataPort(dto.DataPathPort),
+            };
     }
 
     private static int DataPort(uint port) => port switch
