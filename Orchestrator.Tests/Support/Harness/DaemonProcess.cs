@@ -209,6 +209,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
             "-c", $"exec \"$@\" >>'{Log}' 2>&1 </dev/null", "sh", .. _setup.Prefix, Program, "daemon",
             "--data-dir", DataDirectory, "--socket", Socket, .. Arguments(),
         ]);
+        start.Environment.TryAdd("SWARMNET_ALLOW_PLAIN_OVERLAY", "true"); // the kernel may lack WireGuard
         foreach (var (name, value) in _setup.Environment)
             start.Environment[name] = value;
         _process = Process.Start(start)!;

@@ -41,6 +41,15 @@ public sealed class DaemonOptionsTests
         Assert.That(options.LogFormat, Is.EqualTo(LogFormat.Json));
     }
 
+    [TestCase("", null, false)]
+    [TestCase("true", null, true)]
+    [TestCase("1", null, true)]
+    [TestCase("", """{ "allow-plain-overlay": true }""", true)]
+    [TestCase("", """{ "allow-plain-overlay": "true" }""", true)]
+    [TestCase("false", """{ "allow-plain-overlay": true }""", false)]
+    public void Plain_overlay_traffic_needs_its_setting(string variable, string? file, bool isAllowed) =>
+        Assert.That(Read([], new() { ["SWARMNET_ALLOW_PLAIN_OVERLAY"] = variable }, file).AllowsPlainOverlay, Is.EqualTo(isAllowed));
+
     [Test]
     public void Lists_come_from_repeated_flags_from_commas_and_from_arrays()
     {
@@ -101,6 +110,7 @@ public sealed class DaemonOptionsTests
     [TestCase("runtime", "docker,process", "--runtime: 'docker,process': expected one of auto, docker, process")]
     [TestCase("runtime", "1", "expected one of")]
     [TestCase("hosts", "http://0.0.0.0:2375", "expected tcp://ADDRESS:PORT")]
+    [TestCase("allow-plain-overlay", "never", "expected true or false")]
     [TestCase("insecure-registries", "http://registry.local:5000", "expected HOST, HOST:PORT or a network like 10.0.0.0/8")]
     [TestCase("hosts", "127.0.0.1:2375", "expected tcp://ADDRESS:PORT")]
     [TestCase("listen-addr", "nonsense", "expected an IP address, or IP:PORT")]

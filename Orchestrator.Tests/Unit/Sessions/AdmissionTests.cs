@@ -79,6 +79,21 @@ public sealed class AdmissionTests
     }
 
     [Test]
+    public async Task A_join_with_plain_overlay_traffic_creates_no_node_but_a_node_can_rejoin(CancellationToken ct)
+    {
+        var plain = new JoiningNetwork { HasNetworks = true };
+        using var node = manager.AddNode();
+        await RefusedAsync(request => request with { Network = plain }, HttpStatusCode.ServiceUnavailable, "has not reported yet", ct);
+        manager.Update(manager.State.Node(node.NodeId)! with { Description = new() { Networking = new() { AllowsPlainOverlay = false } } });
+        await RefusedAsync(request => request with { Network = plain }, HttpStatusCode.Conflict, "WireGuard is missing", ct);
+        Assert.That(manager.State.Nodes, Has.Count.EqualTo(1));
+
+        using var key = new KeyAndRequest();
+        var answer = await JoinAsync(Request(key) with { Network = plain, Former = Rejoining.Prove(node, key.RequestPem, true) }, ct);
+        Assert.That(answer.StatusCode, Is.EqualTo(HttpStatusCode.OK));
+    }
+
+    [Test]
     public async Task A_rejoin_needs_the_key_of_a_worker_that_is_not_connected(CancellationToken ct)
     {
         using var node = manager.AddNode();

@@ -267,7 +267,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         JoinCommand command, NodeIdentity? former, CancellationToken ct)
     {
         _joinKey ??= _context.Ids.Next();
-        var host = new JoiningHost(_context.Options.Hostname, command.Availability, _joinKey) { Former = former };
+        using var network = RunningNode.NetworkOf(new StoredNode(), _context);
+        var host = new JoiningHost(_context.Options.Hostname, command.Availability, _joinKey)
+        {
+            Former = former, Network = await network.ProbeForJoinAsync(ct),
+        };
         var joined = await ClusterJoin.RunAsync(command, host, _context, ct);
         _joinKey = null;
         _identities.Save(joined);

@@ -137,6 +137,7 @@ internal sealed class RunningNode : IAsyncDisposable
             context.Options.DataDirectory, Environment.ProcessPath!, state.DataAddress)
         {
             ReadSecret = context.Encryption.ReadFile, WriteSecret = context.Encryption.WriteFile,
+            AllowsPlainOverlay = context.Options.AllowsPlainOverlay,
         };
         var runtimeSettings = state.Runtime == RuntimeFactory.Process
             ? settings with { Plugin = "" } // no Docker engine, so no network driver plugin

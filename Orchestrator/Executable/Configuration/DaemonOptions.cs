@@ -37,7 +37,7 @@ public sealed record DaemonOptions
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
         "generic-resources", "insecure-registries", "log-level", "log-format",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
-        "allow-host-access", "min-free-memory",
+        "allow-host-access", "allow-plain-overlay", "min-free-memory",
         "discovery", "discovery-opts", "join-token-file",
     ];
 
@@ -100,6 +100,9 @@ public sealed record DaemonOptions
     /// <summary>See <see cref="HostAccessSetting"/>.</summary>
     public AgentCapabilities AllowedHostAccess { get; init; }
 
+    /// <summary>This node may exchange unencrypted overlay traffic with others.</summary>
+    public bool AllowsPlainOverlay { get; init; }
+
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
     public FreeSpaceThreshold MinFreeDisk { get; init; } = new(Percent: 5, Bytes: 1L << 30);
 
@@ -159,6 +162,7 @@ public sealed record DaemonOptions
                 ResourceOptions.Checked(ParseList(sources, "generic-resources", ResourceOptions.Generic)),
             AllowedHostAccess = ParseList(sources, "allow-host-access", HostAccessSetting.Parse)
                 .Aggregate(AgentCapabilities.None, (all, capability) => all | capability),
+            AllowsPlainOverlay = Parse(sources, "allow-plain-overlay", OptionValues.Boolean),
             MinFreeDisk = Parse(sources, "min-free-disk", FreeSpaceThreshold.Parse, defaults.MinFreeDisk),
             MinFreeMemory = Parse(sources, "min-free-memory", FreeSpaceThreshold.Parse, defaults.MinFreeMemory),
             ImageGcFreeDisk = Parse(sources, "image-gc-free-disk", FreeSpaceThreshold.Parse, defaults.ImageGcFreeDisk),

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orchestrator.Control.Networks;
 
 namespace Orchestrator.Executable.Configuration;
 
@@ -24,7 +25,7 @@ public sealed record OptionSources(
             : null;
     }
 
-    /// <summary>Reads the configuration file: one JSON object of strings and lists of strings.</summary>
+    /// <summary>Reads the configuration file: one JSON object of strings, lists of strings and booleans.</summary>
     /// <exception cref="OptionException">the file exists but cannot be used</exception>
     public static IReadOnlyDictionary<string, string[]> ReadFile(string path, IReadOnlyCollection<string> knownNames)
     {
@@ -65,6 +66,8 @@ public sealed record OptionSources(
             values[property.Name] = property.Value.ValueKind switch
             {
                 JsonValueKind.String => [property.Value.GetString()!],
+                JsonValueKind.True or JsonValueKind.False when property.Name == PlainOverlay.Setting =>
+                    [property.Value.GetRawText()],
                 JsonValueKind.Array when property.Value.EnumerateArray()
                     .All(v => v.ValueKind == JsonValueKind.String) =>
                     [.. property.Value.EnumerateArray().Select(v => v.GetString()!)],

@@ -112,6 +112,13 @@ internal static class OptionValues
             ? entries
             : throw new FormatException($"expected a whole number from {MinSnapshotEntries} to {MaxSnapshotEntries}");
 
+    public static bool Boolean(string text) => text switch
+    {
+        "1" => true,
+        "0" => false,
+        _ => bool.TryParse(text, out var value) ? value : throw new FormatException("expected true or false"),
+    };
+
     public static T OneOf<T>(string text) where T : struct, Enum =>
         Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase)
             ? Enum.Parse<T>(text, ignoreCase: true)

@@ -87,13 +87,21 @@ internal static class DaemonCommand
         var config = Flag.Text(
             "--config", $"Configuration file (default {DaemonOptions.DefaultConfigurationFile}, if it exists)", "file")
             .In(FlagSection.General);
+        var plainOverlay = Flag.Switch(
+            "--allow-plain-overlay",
+            "Allow unencrypted overlay traffic with other nodes, if this or another node lacks WireGuard")
+            .In(FlagSection.Node);
         var command = new Command("daemon", "Run this host's daemon") { config };
         foreach (var flag in flags.Values)
             command.Add(flag);
-        command.SetAction((parsed, ct) => RunAsync(
-            flags.ToDictionary(flag => flag.Key, flag => parsed.GetValue(flag.Value) ?? []),
-            parsed.GetValue(config),
-            ct));
+        command.Add(plainOverlay);
+        command.SetAction((parsed, ct) =>
+        {
+            var values = flags.ToDictionary(flag => flag.Key, flag => parsed.GetValue(flag.Value) ?? []);
+            if (parsed.GetResult(plainOverlay) is { Implicit: false })
+                values["allow-plain-overlay"] = [$"{parsed.GetValue(plainOverlay)}"];
+            return RunAsync(values, parsed.GetValue(config), ct);
+        });
         return command;
     }
 

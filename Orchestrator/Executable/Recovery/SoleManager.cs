@@ -17,8 +17,14 @@ internal static class SoleManager
     /// <param name="manager">the desired record of the remaining manager, which may not exist yet</param>
     public static Transaction Of(StateSnapshot state, Node manager)
     {
+        // A host that was alone has never had overlay traffic, and must not appear to have some with its successor.
+        var wasAlone = state.Nodes.Count == 1;
         var nodes = FormerManagers(state, manager.Id)
-            .Select(node => node with { Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "" })
+            .Select(node => node with
+            {
+                Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "",
+                Description = wasAlone ? node.Description with { Networking = null } : node.Description,
+            })
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null; // from a backup, as opposed to --force-new-cluster
         // A node may have volumes that the backup lacks. Tasks with volumes wait until each node reports its volumes.

@@ -19,7 +19,7 @@ internal static class ClusterProblems
             RouteProblems.Of(state, now), ImageProblems.Of(state), CredentialProblems.Of(state, now),
             CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now), TrafficProblems.Of(state),
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
-            UpgradeProblems.OfNodes(state), VolumeProblems.Of(state),
+            UpgradeProblems.OfNodes(state), VolumeProblems.Of(state), EncryptionProblems.Of(state),
         ];
         var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();
         return [.. InOrder(ProblemCauses.Link(state, problems))];

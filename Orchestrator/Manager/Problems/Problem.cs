@@ -11,6 +11,7 @@ internal enum ProblemKind
     Disk,
     Memory,
     Network,
+    Encryption,
     Proxy,
     Ports,
     Service,

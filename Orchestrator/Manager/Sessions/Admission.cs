@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Networks;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
@@ -47,6 +48,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             if (role == NodeRole.Manager && existing is null
                 && ManagerCount.Problem(context.Store.Current.Nodes.Values) is { } problem)
                 throw new RejectedException(409, problem);
+            if (existing is null)
+                RequireEncryption(context.Store.Current, request);
             var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
             var applied = await context.Proposer.ProposeAsync(
@@ -118,6 +121,15 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             return;
         }
         throw new RejectedException(503, $"node {id} is being modified concurrently: try again");
+    }
+
+    private static void RequireEncryption(StateSnapshot state, JoinRequest request)
+    {
+        if (PlainOverlay.RefusalOf(state, request) is { } refusal)
+            throw new RejectedException(409, refusal);
+        if (PlainOverlay.AwaitedNodeOf(state, request) is { } node)
+            throw new RejectedException(
+                503, $"node {node.Description.Hostname} has not reported yet whether it has WireGuard: try again");
     }
 
     /// <returns>null if the host becomes a new node</returns>

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Networks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions.Volumes;
@@ -16,6 +17,8 @@ internal static class NodeChanges
     {
         if (description.Volumes is { } inventory)
             description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
+        if (description.Networking is { AllowsPlainOverlay: not null } networking && !state.AllowsNewFields())
+            description = description with { Networking = networking with { AllowsPlainOverlay = null } };
         // The number determines the node's overlay addresses.
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady

@@ -27,6 +27,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     /// <summary>The inputs with which <see cref="WriteNodeAsync"/> last ran, to skip a repeat.</summary>
     private (Node? Stored, NodeDescription? Description) _lastWrite;
+    private bool _lastWriteHadNewFields;
 
     /// <summary>The settings that were sent last.</summary>
     public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
@@ -122,9 +123,10 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         var (stored, description) = (context.State.Node(session.Node), Description);
         // A node's number identifies it in overlay networks. Numbers are allocated one node at a time.
         var needsNumber = stored is { Number: 0 } && description.Networking is not null;
-        // Most wake-ups do not concern the stored node.
+        // Most wake-ups do not concern the stored node. An upgrade of the cluster lets more of it be stored.
+        var allowsNewFields = context.State.AllowsNewFields();
         var isUnchanged = ReferenceEquals(stored, _lastWrite.Stored)
-            && ReferenceEquals(description, _lastWrite.Description);
+            && ReferenceEquals(description, _lastWrite.Description) && allowsNewFields == _lastWriteHadNewFields;
         if (!needsNumber && isUnchanged)
             return;
         // A node that has missed its heartbeats stays Unknown, although its session is open.
@@ -133,7 +135,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await (needsNumber
             ? context.Nodes.ChangeSerialAsync(session.Node, MarkConnected, ct)
             : context.Nodes.ChangeAsync(session.Node, MarkConnected, ct));
-        _lastWrite = (stored, description);
+        (_lastWrite, _lastWriteHadNewFields) = ((stored, description), allowsNewFields);
 
         Node? MarkConnected(Node node)
         {

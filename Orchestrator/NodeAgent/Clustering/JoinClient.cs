@@ -39,6 +39,7 @@ public sealed class JoinClient(TimeProvider clock)
                 Availability = host.Availability,
                 IdempotencyKey = host.IdempotencyKey,
                 Former = host.Former is { } former ? Rejoining.Prove(former, key.RequestPem, host.IsMember) : null,
+                Network = host.Network,
             };
             var connector = ClusterConnector.ForJoining(ca, clock);
             var body = RecordSerializer.Serialize(request);
@@ -159,4 +160,6 @@ public sealed record JoiningHost(string Hostname, Availability Availability, str
 
     /// <inheritdoc cref="FormerIdentity.IsRequired"/>
     public bool IsMember { get; init; }
+
+    public JoiningNetwork? Network { get; init; }
 }

@@ -24,6 +24,7 @@ internal sealed partial class NetworkContext(
         Error = NetworkSupport.CheckPrerequisites(Environment.IsPrivilegedProcess, ProgramFiles.Has),
         Routes = HostRoutes.Read(settings.HostNetns),
         SupportsExtraSubnets = true,
+        AllowsPlainOverlay = settings.AllowsPlainOverlay,
     };
 
     public NodeNetworkSettings Settings => settings;

@@ -38,9 +38,12 @@ internal static class NetworkSupport
         if (!isRoot)
             return "networks need root: run the daemon as root on this host";
         var missing = ProgramFiles.Missing(has);
-        return missing.IsEmpty
-            ? ""
-            : $"networks need {string.Join(", ", missing.Select(pair => pair.Program))}: "
-                + $"apt-get install {string.Join(' ', missing.Select(pair => pair.Package).Distinct())}";
+        if (missing.IsEmpty)
+            return "";
+        // A node that has joined without networks starts its overlay traffic as soon as it has these programs.
+        if (!has("wg"))
+            missing = missing.Add(("wg", "wireguard-tools"));
+        return $"networks need {string.Join(", ", missing.Select(pair => pair.Program))}: "
+            + $"apt-get install {string.Join(' ', missing.Select(pair => pair.Package).Distinct())}";
     }
 }

@@ -100,15 +100,24 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
         await Task.WhenAll([.. loops, _activationRequests.WaitForEndAsync()]);
     }
 
-    /// <summary>Waits until <see cref="RunAsync"/> has put the stored WireGuard key into <see cref="Description"/>. A
+    /// <summary>Waits until <see cref="RunAsync"/> has put this host's WireGuard key into <see cref="Description"/>. A
     /// session opened earlier would report no key, and traffic would be unencrypted until the next report.</summary>
     public async Task WaitForKeyAsync(CancellationToken ct)
     {
-        if (new Tunnel(_context.Tools, _settings).HasKey)
+        var tunnel = new Tunnel(_context.Tools, _settings);
+        if (tunnel.HasKey || await tunnel.HasWireGuardAsync(ct))
             await _applyLoop.KeyChecked.WaitAsync(KeyTimeout, _time, ct)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ct.ThrowIfCancellationRequested();
     }
+
+    /// <summary>Tests what this host supports, before it is a node. Changes nothing.</summary>
+    public async Task<JoiningNetwork> ProbeForJoinAsync(CancellationToken ct) => new()
+    {
+        HasNetworks = (await NetworkSupport.CheckAsync(_context.Tools, ct)).Length == 0,
+        HasWireGuard = await new Tunnel(_context.Tools, _settings).HasWireGuardAsync(ct),
+        AllowsPlainOverlay = _settings.AllowsPlainOverlay,
+    };
 
     public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
     {

@@ -87,6 +87,22 @@ public sealed record JoinRequest
 
     /// <summary>Set by a worker that wants to keep its former node identity.</summary>
     [Key(5)] public FormerIdentity? Former { get; init; }
+
+    /// <summary>Null if the host does not report it.</summary>
+    [Key(6)] public JoiningNetwork? Network { get; init; }
+}
+
+/// <summary>What decides whether the overlay traffic of a joining host would be encrypted.</summary>
+[MessagePackObject]
+public sealed record JoiningNetwork
+{
+    /// <summary>The daemon has the rights, the programs and the kernel features for overlay networks.</summary>
+    [Key(0)] public bool HasNetworks { get; init; }
+
+    [Key(1)] public bool HasWireGuard { get; init; }
+
+    /// <summary>The daemon's setting <c>allow-plain-overlay</c>.</summary>
+    [Key(2)] public bool AllowsPlainOverlay { get; init; }
 }
 
 /// <summary>Proves that a joining host holds the key of a node, although the certificate may have expired.</summary>

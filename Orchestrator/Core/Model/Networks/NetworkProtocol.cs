@@ -334,4 +334,7 @@ public sealed record NodeNetworking
 
     /// <summary>The numbers of the probed nodes that do not respond on the path of the tasks' traffic.</summary>
     [Key(8)] public ImmutableArray<int> UnreachablePeers { get; init; } = [];
+
+    /// <summary>The daemon's setting <c>allow-plain-overlay</c>; null if it is not known.</summary>
+    [Key(9)] public bool? AllowsPlainOverlay { get; init; }
 }

@@ -29,7 +29,7 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
     /// <returns>empty when this host cannot encrypt</returns>
     internal async Task<string> PublicKeyAsync(CancellationToken ct)
     {
-        if (!ProgramFiles.Has("wg") || !await HasWireGuardAsync(ct))
+        if (!await HasWireGuardAsync(ct))
             return "";
         if (!HasKey)
         {
@@ -117,8 +117,10 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
         await tools.RunAsync(settings.HostNetns, command, ct);
     }
 
-    private async Task<bool> HasWireGuardAsync(CancellationToken ct)
+    internal async Task<bool> HasWireGuardAsync(CancellationToken ct)
     {
+        if (!Environment.IsPrivilegedProcess || !ProgramFiles.Has("wg"))
+            return false;
         if (settings.WireGuardProgram.Length > 0)
             return File.Exists(settings.WireGuardProgram);
         ImmutableArray<string> test = ["unshare", "--net", "--", "ip", "link", "add", "wg0", "type", "wireguard"];

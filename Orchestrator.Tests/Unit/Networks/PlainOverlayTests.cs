@@ -1,0 +1,132 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Executable.Recovery;
+using Orchestrator.Manager.Problems;
+using Orchestrator.Manager.Sessions;
+using Orchestrator.Tests.Unit.Builders;
+using Orchestrator.Tests.Unit.Rules;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+/// <summary>A host is a list of traits: wg (has WireGuard), allow (has the setting), old (reports no setting), none (has no
+/// networks), loopback, down and left. "plain" has none of them. The nodes are named h1, h2 and so on.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class PlainOverlayTests
+{
+    private readonly ControlPlane plane = new();
+
+    [TestCase("plain", "plain", "the joining host, h1", "the joining host, h1")]
+    [TestCase("wg wg", "plain", "the joining host", "the joining host, h1, h2")]
+    [TestCase("plain", "wg", "h1", "the joining host, h1")]
+    [TestCase("wg", "allow", "the joining host", "h1")]
+    [TestCase("allow", "plain", "the joining host, h1", "the joining host")]
+    [TestCase("allow allow", "wg", "h1, h2", "the joining host")]
+    [TestCase("wg,old wg,old", "plain", "the joining host", "the joining host")]
+    [TestCase("plain", "old", "h1", "h1")]
+    [TestCase("none plain", "plain", "the joining host, h2", "the joining host, h2")]
+    [TestCase("wg plain,left", "plain", "the joining host", "the joining host, h1")]
+    public void A_join_with_plain_traffic_is_refused(string nodes, string host, string lacking, string objectors)
+    {
+        Start(nodes);
+        Assert.That(Join(host), Does.Contain($"WireGuard is missing on {lacking}: install").And.Contain("allow-plain-overlay")
+            .And.EndWith($"restart swarmnet on {objectors}"));
+    }
+
+    [TestCase("wg wg", "wg")]
+    [TestCase("wg", "old")]
+    [TestCase("allow", "allow")]
+    [TestCase("wg,allow wg,down", "allow")]
+    [TestCase("plain", "none")]
+    [TestCase("none none", "plain")]
+    [TestCase("loopback loopback", "plain")]
+    [TestCase("plain plain", "plain", Description = "upgraded")]
+    [TestCase("old old", "plain", Description = "during the upgrade")]
+    [TestCase("wg plain,down", "wg")]
+    public void A_join_is_accepted(string nodes, string host)
+    {
+        Start(nodes);
+        Assert.That(Join(host), Is.Null);
+    }
+
+    [TestCase("plain plain,left", true)]
+    [TestCase("wg wg,left", false)]
+    public void A_host_that_has_left_may_return_to_the_plain_traffic_that_it_had(string nodes, bool isAccepted)
+    {
+        Start(nodes);
+        Assert.That(Join("plain", "h2") is null, Is.EqualTo(isAccepted));
+    }
+
+    [TestCase("plain plain", "h1, h2")]
+    [TestCase("wg old", "h2")]
+    [TestCase("wg allow", "h2")]
+    [TestCase("plain", null)]
+    [TestCase("plain none", null)]
+    [TestCase("wg wg plain,left", null)]
+    [TestCase("wg,allow allow old", null)]
+    [TestCase("loopback loopback", null)]
+    public void Plain_traffic_is_a_problem_unless_the_nodes_allow_it(string nodes, string? lacking)
+    {
+        Start(nodes);
+        Assert.That(Problem(), lacking is null ? Is.Null : Does.EndWith($"not encrypted: WireGuard is missing on {lacking}"));
+    }
+
+    [TestCase("allow allow", true)]
+    [TestCase("plain", false)]
+    public void A_restored_cluster_accepts_joins_only_if_it_had_plain_traffic(string nodes, bool hadTraffic)
+    {
+        Start(nodes);
+        plane.ChangeNode("h1", node => node with { Spec = node.Spec with { Role = NodeRole.Manager } });
+        var successor = With(new Node { Id = new NodeId("new"), Description = new() { Hostname = "new" } }, "plain");
+        Assert.That(plane.Propose(SoleManager.Of(plane.State, successor)).Rejection, Is.Null);
+        Assert.That((Join("plain") is null, Problem() is not null), Is.EqualTo((hadTraffic, hadTraffic)));
+    }
+
+    [TestCase(0, true)]
+    [TestCase(1, null)]
+    public void The_setting_is_stored_only_once_all_managers_know_it(int formatsBehind, bool? stored)
+    {
+        var state = StateStore.After(StateSnapshot.Empty, new Transaction { Format = Transaction.CurrentFormat - formatsBehind }, out _)!;
+        var node = new Node { Id = new NodeId("a") };
+        var connected = NodeChanges.Connected(node, With(node, "allow").Description, "192.0.2.1", plane.Now, state)!;
+        Assert.That(connected.Description.Networking!.AllowsPlainOverlay, Is.EqualTo(stored));
+    }
+
+    [Test]
+    public void The_Debian_package_brings_the_WireGuard_tools() => Assert.That(
+        File.ReadLines(Path.Combine(SourceTree.RootDirectory, "scripts/packaging/debian/control")),
+        Has.One.Match("^Depends:.* wireguard-tools"));
+
+    private void Start(string nodes)
+    {
+        plane.AddCluster();
+        foreach (var (index, traits) in nodes.Split(' ').Index())
+            plane.AddNode($"h{index + 1}", node => With(node, traits));
+    }
+
+    private string? Problem() => EncryptionProblems.Of(plane.State).SingleOrDefault()?.Finding.Summary;
+
+    private string? Join(string trait, string hostname = "joining") => PlainOverlay.RefusalOf(plane.State, new JoinRequest
+    {
+        Hostname = hostname,
+        Network = trait == "old" ? null : new() { HasNetworks = trait != "none", HasWireGuard = trait == "wg", AllowsPlainOverlay = trait == "allow" },
+    });
+
+    private Node With(Node node, string traits)
+    {
+        var has = traits.Split(',').ToHashSet();
+        var networking = new NodeNetworking
+        {
+            Error = has.Contains("none") ? "networks need root" : "",
+            PublicKey = has.Contains("wg") ? "key" : "",
+            AllowsPlainOverlay = has.Contains("old") ? null : has.Contains("allow"),
+        };
+        node = node with
+        {
+            Description = node.Description with { Networking = networking },
+            Status = node.Status with { Address = has.Contains("loopback") ? "127.0.0.1" : "192.0.2.1" },
+        };
+        if (has.Contains("left"))
+            return NodeChanges.Left(node, hasExclusiveTasks: false, plane.Now)!;
+        return has.Contains("down") ? NodeChanges.Lost(node, hasClosed: false, plane.Now)! : node;
+    }
+}
