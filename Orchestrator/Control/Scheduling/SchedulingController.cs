@@ -142,7 +142,8 @@ public sealed class SchedulingController : IController
     /// <summary>The status with a predecessor's first write to an image's volume binds the replica to that node, so it
     /// must reject a placement that has not seen it.</summary>
     private static IEnumerable<Change> Predecessors(StateSnapshot state, ImmutableArray<Placed> batch) =>
-        from service in batch.GroupBy(placed => placed.Task.ServiceId, placed => placed.Task.SlotKey)
+        from service in batch.Where(placed => state.TasksOf(placed.Task.ServiceId).Count > 1)
+            .GroupBy(placed => placed.Task.ServiceId, placed => placed.Task.SlotKey)
         let slots = service.ToHashSet()
         from task in state.TasksOf(service.Key).Values
         where !task.Status.Volumes.IsEmpty && !task.Status.State.IsTerminal() && slots.Contains(task.SlotKey)
