@@ -63,15 +63,17 @@ internal sealed class UpgradeTests
         await CheckAsync(history);
     }
 
-    [TestCase("Manager"), TestCase("Worker", Category = "Long")]
-    public async Task A_host_of_the_previous_release_joins_a_newer_cluster_and_runs_tasks(string role)
+    [Test]
+    public async Task A_host_of_the_previous_release_joins_a_newer_cluster_only_as_a_worker_and_runs_tasks()
     {
         await using var manager = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "new1" });
         var address = await manager.InitAsync(spec: SlowHeartbeats());
         var tokens = (await manager.Api.ReadAsync("/swarm"))["JoinTokens"]!;
         await using var old = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "old1", Program = _released });
-        (await old.JoinWithRetriesAsync((string)tokens[role]!, address)).Succeeded();
-        await manager.WaitReachableAsync(role == "Manager" ? 2 : 1);
+        var refused = await old.JoinWithRetriesAsync((string)tokens["Manager"]!, address);
+        Assert.That(refused.Errors, Does.Contain("cannot read their data: install the leader's version"));
+        (await old.JoinWithRetriesAsync((string)tokens["Worker"]!, address)).Succeeded();
+        await manager.WaitReachableAsync(1);
         // A join returns before the node has its session.
         await Eventually.Get("two ready nodes", () => manager.Api.ReadAsync("/nodes"),
             nodes => nodes.AsArray().Count(node => (string?)node!["Status"]!["State"] == "ready") == 2);
