@@ -142,7 +142,7 @@ public sealed class NamespaceSchedulingTests
         _plane.Advance(TimeSpan.FromMinutes(1));
         _plane.Converge();
         Assert.That(_plane.Wanted(id).Single().Status.Error, Does.EndWith("swarmnet volume reset data --namespace blue"));
-        Assert.That(EngineVolumes.MissingMessage(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), found: null),
+        Assert.That(EngineVolumes.Missing(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), found: null).Message,
             Does.Contain("reset --node one data --namespace blue;").And.EndWith("reset data --namespace blue"));
     }
 

@@ -542,8 +542,8 @@ internal sealed class ImageVolumeTests
         var (copy, task) = (State.Volumes.Values.Single(), Running);
         Cluster.Plane.Apply(Change.Update(copy with { IsLabelled = false }));
         Cluster.Report("a", _ => new());
-        var error = EngineVolumes.MissingMessage(VolumeReference.To(copy), copy.NodeId, found: null);
-        var status = task.Status.WithError(error) with { Timestamp = Cluster.Plane.Now };
+        var error = EngineVolumes.Missing(VolumeReference.To(copy), copy.NodeId, found: null);
+        var status = task.Status.WithError(error.Message, error.Details) with { Timestamp = Cluster.Plane.Now };
 
         Cluster.Plane.Apply([.. StatusDecision.Decide(State, [new(copy.NodeId, new() { TaskId = task.Id, Status = status })], Cluster.Plane.Now)]);
         Assert.That(new VolumeUsers(State).IsMissing(State.Volumes.Values.Single()));

@@ -52,10 +52,10 @@ internal sealed class ImageVolumeReports(
     /// got its identity is never listed, so only the error of a waiting task shows that it is gone.</summary>
     private void NoteDeleted(ServiceTask task)
     {
-        foreach (var stored in task.Status.Error.Length == 0 ? [] : KeptVolumes.Of(state, task))
+        var deleted = task.Status.Details.DeletedVolume;
+        foreach (var stored in VolumeInventory.IsAnonymous(deleted) ? KeptVolumes.Of(state, task) : [])
             if (volumes.ActiveOn(stored.Name, stored.NodeId) is { IsLabelled: false } copy
-                && VolumeInventory.IsAnonymous(copy.EngineName)
-                && task.Status.Error.Contains($"volume {copy.EngineName} was deleted", StringComparison.Ordinal))
+                && copy.EngineName == deleted)
                 volumes.Put(copy with { IsLabelled = true });
     }
 

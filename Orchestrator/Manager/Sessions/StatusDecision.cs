@@ -41,7 +41,13 @@ internal static class StatusDecision
     {
         var status = StatusSanitizer.Sanitize(reported);
         if (!state.AllowsNewFields())
-            status = status with { Claim = null, WasSignaled = false, Volumes = [] };
+            status = status with
+            {
+                Claim = null, WasSignaled = false, Volumes = [],
+                StoredDetails = status.StoredDetails is { } details
+                    ? details with { IsInStartGrace = false, DeletedVolume = "" }
+                    : null,
+            };
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.
         return task.Status.StoredMinReady == MinReadyKind.WithFallback && status.State.IsTerminal()

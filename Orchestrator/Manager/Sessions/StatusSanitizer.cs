@@ -16,6 +16,7 @@ internal static class StatusSanitizer
             Kind = Enum.IsDefined(details.Kind) ? details.Kind : TaskErrorKind.Other,
             Container = Truncate(details.Container),
             HostPath = Truncate(details.HostPath),
+            DeletedVolume = Truncate(details.DeletedVolume),
         },
         StoredMinReady = Enum.IsDefined(status.StoredMinReady) ? status.StoredMinReady : MinReadyKind.None,
         Volumes = status.Volumes.IsEmpty

@@ -155,7 +155,7 @@ public static class TaskProgress
         var task = prior.Task with { Failures = failures, RetryAt = retryAt };
         var blocksStart = call is Step.Prepare or Step.Start or StartPodContainer { IsRestart: false } or RestartTask;
         if (blocksStart && !task.IsDeleted && task.Status.Error != error.Message)
-            task = task with { Status = task.Status.WithError(error.Message) };
+            task = task with { Status = task.Status.WithError(error.Message, error.Details) };
         var mayHaveChangedContainer = call is Step.Start or Step.Stop or Step.Prepare or StartPodContainer
             or StopSidecar or SuspendTask or RestartTask;
         return new TaskAndContainer(task, mayHaveChangedContainer ? InspectResult.Unknown : prior.Observed);

@@ -20,6 +20,10 @@ public sealed record TaskError
     /// <summary>The health check fails, and only the <see cref="StartGrace"/> keeps the container running.</summary>
     [Key(4)] public bool IsInStartGrace { get; init; }
 
+    /// <summary>The engine's name of a volume with the task's data, which is gone from the node; otherwise empty.
+    /// </summary>
+    [Key(5)] public string DeletedVolume { get; init; } = "";
+
     public static TaskError Of(TaskErrorKind kind) => new() { Kind = kind };
 }
 

@@ -70,11 +70,17 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         {
             var found = await FindAsync(volume.EngineName, ct);
             if (!volume.Matches(found))
-                throw RuntimeException.Pending(MissingMessage(volume, task.NodeId, found));
+                throw Missing(volume, task.NodeId, found);
         }
     }
 
-    internal static string MissingMessage(VolumeReference volume, NodeId node, EngineVolume? found)
+    internal static RuntimeException Missing(VolumeReference volume, NodeId node, EngineVolume? found) =>
+        new(RuntimeFailure.Pending, MissingMessage(volume, node, found))
+        {
+            Details = new() { DeletedVolume = volume.IsSuperseded(found) ? "" : volume.EngineName },
+        };
+
+    private static string MissingMessage(VolumeReference volume, NodeId node, EngineVolume? found)
     {
         if (volume.IsSuperseded(found))
             return $"volume {volume.Name} was moved, restored or reset after the cluster backup was taken: "

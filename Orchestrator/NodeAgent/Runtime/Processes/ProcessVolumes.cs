@@ -49,7 +49,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
             if (volume.Matches(found))
                 continue;
             _changed.Set();
-            throw RuntimeException.Pending(EngineVolumes.MissingMessage(volume, task.NodeId, found));
+            throw EngineVolumes.Missing(volume, task.NodeId, found);
         }
     }
 

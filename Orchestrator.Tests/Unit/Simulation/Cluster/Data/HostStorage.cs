@@ -79,8 +79,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
             throw new RuntimeException(
                 _rejectedImages.Remove(image) ? RuntimeFailure.Rejected : RuntimeFailure.Pending, $"no image {image}");
         if (task.RequiredVolumes.FirstOrDefault(volume => Find(volume) is null) is { } missing)
-            throw RuntimeException.Pending(
-                EngineVolumes.MissingMessage(missing, host.Id, _volumes.GetValueOrDefault(missing.EngineName)?.Entry));
+            throw EngineVolumes.Missing(missing, host.Id, _volumes.GetValueOrDefault(missing.EngineName)?.Entry);
         foreach (var mount in Specs.VolumeMountsOf(task.Template))
             CreateIfMissing(
                 IsAtImagePath(task, mount) ? ImageVolumeOf(task) : Specs.VolumeOf(task.Namespace, task.ServiceName, mount, task.Slot),
