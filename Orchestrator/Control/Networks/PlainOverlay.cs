@@ -6,8 +6,6 @@ namespace Orchestrator.Control.Networks;
 /// without it exchanges plain traffic with all others, and each of them has to allow that. Pure.</summary>
 public static class PlainOverlay
 {
-    public const string Setting = "allow-plain-overlay";
-
     private const int MaxNamed = 5;
 
     /// <returns>null if the host may become a new node</returns>
@@ -88,6 +86,6 @@ public static class PlainOverlay
 
     private static string RemedyFor(IEnumerable<string> objectors) =>
         "install the package wireguard-tools there, load the kernel module (modprobe wireguard) and restart swarmnet. "
-        + $"If you trust the network between the hosts, you can instead add \"{Setting}\": true to "
+        + "If you trust the network between the hosts, you can instead add \"allow-plain-overlay\": true to "
         + $"/etc/swarmnet/swarmnet.json and restart swarmnet on {List(objectors)}";
 }

@@ -25,6 +25,7 @@ public enum LogFormat
 public sealed record DaemonOptions
 {
     public const string DefaultConfigurationFile = "/etc/swarmnet/swarmnet.json";
+    public const string PlainOverlayName = "allow-plain-overlay";
 
     private const int MetricsPort = 9323; // as for Docker's metrics
     private const int WebhookPort = 9324;
@@ -37,7 +38,7 @@ public sealed record DaemonOptions
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
         "generic-resources", "insecure-registries", "log-level", "log-format",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
-        "allow-host-access", "allow-plain-overlay", "min-free-memory",
+        "allow-host-access", PlainOverlayName, "min-free-memory",
         "discovery", "discovery-opts", "join-token-file",
     ];
 
@@ -162,7 +163,7 @@ public sealed record DaemonOptions
                 ResourceOptions.Checked(ParseList(sources, "generic-resources", ResourceOptions.Generic)),
             AllowedHostAccess = ParseList(sources, "allow-host-access", HostAccessSetting.Parse)
                 .Aggregate(AgentCapabilities.None, (all, capability) => all | capability),
-            AllowsPlainOverlay = Parse(sources, "allow-plain-overlay", OptionValues.Boolean),
+            AllowsPlainOverlay = Parse(sources, PlainOverlayName, OptionValues.Boolean),
             MinFreeDisk = Parse(sources, "min-free-disk", FreeSpaceThreshold.Parse, defaults.MinFreeDisk),
             MinFreeMemory = Parse(sources, "min-free-memory", FreeSpaceThreshold.Parse, defaults.MinFreeMemory),
             ImageGcFreeDisk = Parse(sources, "image-gc-free-disk", FreeSpaceThreshold.Parse, defaults.ImageGcFreeDisk),

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Orchestrator.Control.Networks;
 
 namespace Orchestrator.Executable.Configuration;
 
@@ -66,7 +65,7 @@ public sealed record OptionSources(
             values[property.Name] = property.Value.ValueKind switch
             {
                 JsonValueKind.String => [property.Value.GetString()!],
-                JsonValueKind.True or JsonValueKind.False when property.Name == PlainOverlay.Setting =>
+                JsonValueKind.True or JsonValueKind.False when property.Name == DaemonOptions.PlainOverlayName =>
                     [property.Value.GetRawText()],
                 JsonValueKind.Array when property.Value.EnumerateArray()
                     .All(v => v.ValueKind == JsonValueKind.String) =>

@@ -99,7 +99,7 @@ internal static class DaemonCommand
         {
             var values = flags.ToDictionary(flag => flag.Key, flag => parsed.GetValue(flag.Value) ?? []);
             if (parsed.GetResult(plainOverlay) is { Implicit: false })
-                values["allow-plain-overlay"] = [$"{parsed.GetValue(plainOverlay)}"];
+                values[DaemonOptions.PlainOverlayName] = [$"{parsed.GetValue(plainOverlay)}"];
             return RunAsync(values, parsed.GetValue(config), ct);
         });
         return command;
