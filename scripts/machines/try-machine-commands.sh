@@ -23,13 +23,14 @@ get() { scripts/lab client curl -fsS -m 10 --noproxy '*' "http://$LAB_NET.$1:808
 swarmnet() { # on a computer without a daemon; the first ssh in its PATH has the lab's configuration
   # shellcheck disable=SC2016 # for the inner shell
   scripts/lab client unshare --mount sh -c 'mount -t tmpfs run /run && exec "$@"' sh \
-    env -i HOME="$home" PATH="$home:/usr/bin:/bin" DOTNET_ROOT="${DOTNET_ROOT:-}" "$client" "$@"
+    env -i HOME="$home" PATH="$home:/usr/bin:/bin" DOTNET_ROOT="${DOTNET_ROOT:-}" \
+    SWARMNET_SUDO_PASSWORD_FILE="${password_file-$home/password}" "$client" "$@"
 }
 
 machine() { # machine COMMAND ARG ...
   local binary=()
   [[ $client == "$new" || $1 == rm ]] || binary=(--binary "$new")
-  swarmnet machine "$1" --sudo-password-file - "${binary[@]}" "${@:2}" <<<"$password"
+  password_file='' swarmnet machine "$1" --sudo-password-file - "${binary[@]}" "${@:2}" <<<"$password"
 }
 
 refused() { # refused TEXT COMMAND ...: it fails and says TEXT
@@ -54,6 +55,7 @@ prepare() {
   ssh-keygen -q -t ed25519 -N '' -f "$home/key"
   printf '#!/bin/sh\nexec /usr/bin/ssh -F %s/config "$@"\n' "$home" >"$home/ssh"
   chmod +x "$home/ssh"
+  echo "$password" >"$home/password"
   printf '%s\n' 'Host second' "HostName $LAB_NET.2" 'Port 2222' 'User root' 'Host *' "IdentityFile $home/key" \
     'IdentityAgent none' "UserKnownHostsFile $home/known" 'StrictHostKeyChecking accept-new' >"$home/config"
   for i in 1 2; do scripts/machines/lab-boot create $i; done
@@ -165,6 +167,13 @@ swarmnet machine ls
   fail "the list is wrong"
 load_image
 create_service swarmnet
+
+step "the account has no more than its sudo rights"
+refused "permission denied" on 1 runuser -u admin -- swarmnet node ls
+password_file='' refused "sudo needs a password" swarmnet node ls
+on 1 sh -c 'echo "admin ALL=NOPASSWD: ALL" >/etc/sudoers.d/admin'
+password_file='' swarmnet node ls
+on 1 rm /etc/sudoers.d/admin
 
 step "a second run changes nothing, and a host that refuses connections fails alone"
 before=$(state && containers)

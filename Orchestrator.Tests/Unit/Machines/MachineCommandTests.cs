@@ -109,11 +109,30 @@ internal sealed class MachineCommandTests
     }
 
     [Test]
+    public async Task An_account_with_sudo_gets_the_same_changes_as_root_and_so_no_rights_of_its_own()
+    {
+        _lab.Hosts["h1"].MoreFacts = _lab.Hosts["h2"].MoreFacts = "uid=1000";
+        var outcome = await _lab.RunAsync("machine add BINARY --manager admin@h1 admin@h2 root@h3");
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        Assert.That(Changes("h2").Select(change => change[3..]), Is.EqualTo(Changes("h3").Select(change => change[3..])));
+        Assert.That(Changes("h1").Last(), Is.EqualTo("h1 /swarm/init"));
+        Assert.That(await File.ReadAllTextAsync(_lab.Home.FileOf("h1")), Does.Contain("ssh://admin@h1"));
+    }
+
+    [Test]
+    public async Task An_upgrade_names_an_account_that_owns_the_socket()
+    {
+        _lab.Install("manager", "h1");
+        _lab.Hosts["h1"].MoreFacts = "access=1000";
+        var outcome = await _lab.RunAsync("machine upgrade BINARY --dry-run h1");
+        Assert.That(outcome.Error, Does.Contain("user ID 1000 owns the daemon's socket").And.Contain("50-machine-access.conf"));
+    }
+
+    [Test]
     public async Task A_dry_run_prints_the_steps_and_changes_nothing()
     {
-        _lab.Hosts["h1"].MoreFacts = "uid=1000";
         var outcome = await _lab.RunAsync("machine add BINARY --dry-run h1 h2");
-        Assert.That(outcome.Out, Does.Contain("h1: create a cluster at 192.0.2.1\nh1: give the account access")
+        Assert.That(outcome.Out, Does.Contain("h1: create a cluster at 192.0.2.1\nh1: create the context h1")
             .And.Contain("h2: install the packages docker.io, nftables").And.EndWith("h2: join as a worker\n"));
         Assert.That(_lab.Changes, Is.Empty);
         Assert.That(Path.Combine(_lab.Home.Root, ".config"), Does.Not.Exist);

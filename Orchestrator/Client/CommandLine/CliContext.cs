@@ -107,6 +107,8 @@ public sealed record CliContext
     /// <summary>Prompts for input without echo. Returns null without a terminal.</summary>
     public Func<string, string?> ReadSecret { get; init; } = _ => null;
 
+    internal SudoPasswords SudoPasswords { get; } = new();
+
     /// <summary>Opens a URL, which may contain a secret, in a browser. Returns false without a browser.</summary>
     public Func<string, bool> OpenInBrowser { get; init; } = _ => false;
 

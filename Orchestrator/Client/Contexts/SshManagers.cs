@@ -58,10 +58,14 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
     public HttpMessageHandler Connect()
     {
         if (choice == HostChoice.FirstOnly || (name is null && _stated.Length == 1))
-            return ApiConnection.OverStream(() => cli.StartSsh(_stated[0].Arguments));
+            return ConnectTo(_stated[0], []);
         var preferred = choice == HostChoice.HealthyManager ? RecentFailover : null;
-        return new SshFailover([.. Addresses.OrderBy(address => address != preferred)], cli.StartSsh, this);
+        return new SshFailover([.. Addresses.OrderBy(address => address != preferred)], ConnectTo, this);
     }
+
+    private SshConnection ConnectTo(SshAddress host, string[] options) => new(
+        cli, host, options, isNamed: _stated.Contains(host) || Learned.Any(manager =>
+            manager.Address == host && new MachineRecords(cli).Find(manager.NodeId) is not null));
 
     public async Task<bool> IsHealthyAsync(ApiAddress host, CancellationToken ct)
     {

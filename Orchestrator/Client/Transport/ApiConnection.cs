@@ -38,6 +38,9 @@ internal static class ApiConnection
 
     public static HttpMessageHandler OverStream(Func<Stream> connect) => NewHandler((_, _) => new(connect()));
 
+    public static HttpMessageHandler OverStream(Func<CancellationToken, Task<Stream>> connect) =>
+        NewHandler((_, ct) => new(connect(ct)));
+
     public static HttpMessageHandler OverTls(TlsTarget target, TimeProvider clock)
     {
         var handler = NewHandler((request, ct) => ConnectAsync(request.DnsEndPoint, ct));

@@ -9,10 +9,12 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
     public const string Scheme = "ssh://";
     public const string DialCommand = "dial-stdio";
 
-    /// <summary>The ssh arguments. The explicit socket overrides the remote user's current context.</summary>
-    public IReadOnlyList<string> Arguments =>
+    /// <summary>The arguments of ssh for a connection to the daemon.</summary>
+    public IReadOnlyList<string> Arguments => [.. Login, .. RemoteCommand];
+
+    /// <summary>The explicit socket overrides the remote user's current context.</summary>
+    public string[] RemoteCommand =>
     [
-        .. Login,
         "swarmnet", "--host", SocketPath is null ? ApiAddress.Default : $"unix://{SocketPath}", "system", DialCommand,
     ];
 

@@ -5,8 +5,10 @@ namespace Orchestrator.Client.Transport;
 /// <remarks>Unlike <see cref="ManagerSelector"/>, it tries one host at a time: each login may prompt the user.
 /// No request is repeated here.</remarks>
 /// <param name="hosts">in the order of preference</param>
+/// <param name="connect">takes a host and options of ssh</param>
 internal sealed class SshFailover(
-    IReadOnlyList<SshAddress> hosts, Func<IReadOnlyList<string>, Stream> startSsh, ISshProbe probe) : HttpMessageHandler
+    IReadOnlyList<SshAddress> hosts, Func<SshAddress, string[], HttpMessageHandler> connect, ISshProbe probe)
+    : HttpMessageHandler
 {
     /// <summary>Covers the TCP connection and the server's greeting, but no prompt.</summary>
     private static readonly string[] ConnectTimeout = ["-o", "ConnectTimeout=10"];
@@ -14,10 +16,7 @@ internal sealed class SshFailover(
     private readonly SemaphoreSlim _selecting = new(1);
 
     private readonly Host[] _hosts =
-    [
-        .. hosts.Select(address => new Host(address, ApiConnection.OverStream(
-            () => startSsh([.. hosts.Count > 1 ? ConnectTimeout : [], .. address.Arguments])))),
-    ];
+        [.. hosts.Select(address => new Host(address, connect(address, hosts.Count > 1 ? ConnectTimeout : [])))];
 
     private volatile Host? _selected;
     private volatile Host? _lastFailed;
@@ -87,7 +86,8 @@ internal sealed class SshFailover(
         return unhealthy ?? throw CliException.Transient(
             ExitCode.Unreachable, "no manager is available through ssh",
             string.Join('\n', failures.Select(failure => $"{failure.Message} {failure.Where}")),
-            "Check that a manager is up, and that you can log in to it with ssh.");
+            failures.Find(failure => failure.ExitCode == ExitCode.Failed)?.Fix // such as that for a sudo password
+                ?? "Check that a manager is up, and that you can log in to it with ssh.");
     }
 
     private sealed record Host(SshAddress Address, HttpMessageHandler Handler);

@@ -148,8 +148,9 @@ internal sealed class SshStream : ForwardStream
         if (code == 0)
             return;
         lock (_errors)
-            throw new IOException($"ssh exited with code {code}\n{_errors.ToString().Trim()}" + (code == CommandNotFound
-                ? "\nssh must be installed here, and swarmnet on the remote user's PATH."
-                : ""));
+            throw new SshExitException(code, $"ssh exited with code {code}\n{_errors.ToString().Trim()}"
+                + (code == CommandNotFound
+                    ? "\nssh must be installed here, and swarmnet on the remote user's PATH."
+                    : ""));
     }
 }

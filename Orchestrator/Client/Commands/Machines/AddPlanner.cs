@@ -177,7 +177,7 @@ internal sealed class AddPlanner(
                 problems.Add($"Packages are installed only with apt, which {facts.Distribution} does not have. "
                     + $"Install the equivalents of these first: {string.Join(", ", packages)}");
             if (!facts.Has("wg"))
-                warnings.Add("overlay traffic is not encrypted without wireguard-tools");
+                warnings.Add("this host needs wireguard-tools to be in a cluster with other hosts");
             return [];
         }
         packages.AddRange([.. Missing("wg", "wireguard-tools"), .. Missing("restic", "restic")]);

@@ -38,7 +38,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         [
             Flag.Switch("--manager", "Add the hosts as managers, and promote those that are workers"),
             Flag.Text(NewCluster, "Create a cluster with a context of this name, whatever is selected", "name"),
-            Flag.Switch(NoContext, "Create no context, and give the ssh account no access to the daemon"),
+            Flag.Switch(NoContext, "Create no context for a new cluster, and add no manager to the selected context"),
             Flag.Text(Advertise, "Subnet, interface or IP address that selects each host's cluster address", "subnet"),
             .. BinarySource.Flags(), .. MachineCommands.CommonFlags(),
         ],
@@ -51,6 +51,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         if (cli.Text(Advertise) is { } text && text.Contains('/', StringComparison.Ordinal)
             && !IPNetwork.TryParse(text, out _))
             throw CliException.Usage($"{Advertise} {text} is not a valid subnet, such as 10.0.1.0/24");
+        MachineCommands.ReadPasswordFile(cli);
         using var group = new MachineGroup(cli, cli.Arguments.Select(MachineCommands.ParseHost));
         await new MachineAdd(cli, group).AddAsync(new BinarySource(cli), ct);
         group.ThrowIfFailed("Fix the errors above and run the same command again; finished steps are skipped.");
@@ -75,23 +76,17 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         var manager = namedManager ?? bootstrapHost; // null if the selected context already reaches the cluster
         var context = manager is null || cli.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
         var sshContext = context?.Name ?? SelectedSshContext(selected);
-        var managers = sshContext is null ? [] : group.Working.Where(one => one == manager || IsManager(one)).ToList();
         if (group.IsDryRun)
         {
             group.PrintSteps(group.Working, machine => _plans[machine].Describe(machine.Facts)
-                .Concat(managers.Contains(machine) ? SocketAccess.Describe(machine) : [])
                 .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"));
             return;
         }
         var cluster = existingCluster ?? bootstrapHost!.Api;
         await ApplyAsync(cluster, manager, bootstrapHost, context, ct);
-        await group.InOrderAsync(managers.Except([manager!]), machine => SocketAccess.GrantAsync(machine, ct));
         if (sshContext is not null && manager?.Failure is null)
             await LearnManagersAsync(sshContext, cluster, manager?.Address ?? cli.Address.CurrentSsh!, ct);
     }
-
-    private bool IsManager(Machine machine) => machine.Info?.Swarm.ControlAvailable == true
-        || _plans[machine].Membership is MembershipStep.JoinAsManager or MembershipStep.Promote;
 
     private string? SelectedSshContext(ApiClient? selected)
     {
@@ -157,10 +152,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
                 group.ThrowIfFailed("No host has joined, because the first one did not create the cluster. "
                     + "Fix the error above and run the same command again.");
             if (context is not null)
-            {
-                await group.TryAsync(manager, () => SocketAccess.GrantAsync(manager, ct));
                 await group.TryAsync(manager, () => context.CreateAsync(ct));
-            }
         }
         // Managers join one at a time: each must become a voter before the next one is added.
         var byIsManager = group.Working.Where(machine => machine != manager).ToLookup(machine =>

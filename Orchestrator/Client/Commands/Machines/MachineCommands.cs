@@ -9,6 +9,7 @@ namespace Orchestrator.Client.Commands.Machines;
 
 internal static class MachineCommands
 {
+    private const string PasswordFlag = "--sudo-password-file";
     private const string IgnoreCluster = "To use only the hosts that you name: swarmnet --context default machine …";
 
     public static CommandEntry Entry => new("machine", "Install and upgrade hosts through ssh", CommandTopic.Cluster)
@@ -25,8 +26,15 @@ internal static class MachineCommands
     public static Option[] CommonFlags() =>
     [
         Flag.Switch(MachineGroup.DryRunFlag, "Check the hosts and print the steps without changing anything"),
-        Flag.Text(MachineGroup.PasswordFlag, "Read the sudo password from this file (- for standard input)", "file"),
+        Flag.Text(PasswordFlag, "Read the sudo password from this file (- for standard input)", "file"),
     ];
+
+    /// <summary>Call it before any connection, because the selected context may need the password too.</summary>
+    public static void ReadPasswordFile(Invocation cli)
+    {
+        if (cli.Text(PasswordFlag) is { } path)
+            cli.Context.SudoPasswords.ReadFile(cli.Context, path, PasswordFlag);
+    }
 
     public static SshAddress ParseHost(string text)
     {

@@ -38,9 +38,6 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
     /// <summary>The installed version, or else that of the distribution's package.</summary>
     public Version? Restic => VersionIn(Text("restic")) ?? VersionIn(Text("restic-package"));
 
-    /// <summary>The user ID of the SSH account.</summary>
-    public long Uid => Number("uid") ?? 0;
-
     /// <summary>The account that was given the daemon's socket.</summary>
     public long? AccessUid => Number("access");
 

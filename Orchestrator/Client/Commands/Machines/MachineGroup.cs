@@ -1,4 +1,3 @@
-using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
@@ -6,22 +5,16 @@ namespace Orchestrator.Client.Commands.Machines;
 /// <summary>The hosts of one command. A host that fails is reported and left out of all later steps.</summary>
 internal sealed class MachineGroup : IDisposable
 {
-    public const string PasswordFlag = "--sudo-password-file";
     public const string DryRunFlag = "--dry-run";
 
     private const int MaxParallel = 10;
 
     private readonly Invocation _cli;
     private readonly Lock _printLock = new();
-    private readonly string? _filePassword;
-    private string? _typedPassword;
 
     public MachineGroup(Invocation cli, IEnumerable<SshAddress> addresses)
     {
         _cli = cli;
-        _filePassword = cli.Text(PasswordFlag) is { } path
-            ? CredentialFile.Read(cli.Context, path, PasswordFlag, ParsePassword)
-            : null;
         All = [.. addresses.Distinct().Select(address => new Machine(address, cli.Context, Print))];
     }
 
@@ -36,7 +29,8 @@ internal sealed class MachineGroup : IDisposable
     {
         await InOrderAsync(All, machine => machine.ConnectAsync(ct));
         // After the prompts of ssh: the runtime keeps the terminal's echo off once it has read a password.
-        await InOrderAsync(All, machine => machine.Shell.LoginAsync(failures => Password(machine, failures), ct));
+        await InOrderAsync(All, machine => machine.Shell.LoginAsync(
+            failures => _cli.Context.SudoPasswords.For(_cli.Context, machine.Address, failures), ct));
         await InParallelAsync(All, machine => machine.InspectAsync(locks: !IsDryRun, ct), ct);
     }
 
@@ -94,29 +88,9 @@ internal sealed class MachineGroup : IDisposable
             machine.Dispose();
     }
 
-    /// <summary>Spaces are part of a password.</summary>
-    private static string ParsePassword(byte[] bytes) =>
-        TextFile.Decode(bytes).TrimEnd('\r', '\n') is { Length: > 0 } line && !line.Any(char.IsControl)
-            ? line
-            : throw new FormatException("it must hold one line with the password");
-
     private void Print(string line)
     {
         lock (_printLock)
             _cli.Error.WriteLine(line);
-    }
-
-    private string Password(Machine machine, int failures)
-    {
-        if (_filePassword is not null)
-            return failures == 0
-                ? _filePassword
-                : throw new CliException(ExitCode.Failed, $"sudo refused the password in {PasswordFlag}");
-        var previous = failures == 0 ? _typedPassword : null;
-        var typed = _cli.Context.ReadSecret(
-            $"{(failures > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
-            + (previous is null ? ": " : " (Enter repeats the previous one): "));
-        return _typedPassword = (typed is "" ? previous : typed) ?? throw new CliException(
-            ExitCode.Failed, "sudo needs a password", null, $"Enter it at a terminal, or use {PasswordFlag}.");
     }
 }

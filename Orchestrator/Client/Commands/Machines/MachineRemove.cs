@@ -30,6 +30,7 @@ internal sealed class MachineRemove(
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
+        MachineCommands.ReadPasswordFile(cli);
         var records = new MachineRecords(cli.Context);
         var nodes = await cli.Api.ListNodesAsync(null, ct);
         using var group = new MachineGroup(

@@ -16,9 +16,9 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private const int LinesInError = 12;
 
     /// <summary>Becomes root. sudo's prompt is a marker line, so that a request for the password is seen like any other
-    /// reply. A root login drops SUDO_UID, from which the host script reads the ssh account.</summary>
+    /// reply.</summary>
     private const string Login = $"""
-        exec 2>&1; echo; if [ "$(id -u)" = 0 ]; then unset SUDO_UID; echo '{Marker}root'
+        exec 2>&1; echo; if [ "$(id -u)" = 0 ]; then echo '{Marker}root'
         elif command -v sudo >/dev/null; then exec sudo -S -p '
         {Marker}password
         ' sh -c 'echo; echo {Marker}root; exec sh'; else echo '{Marker}no-sudo'; fi
@@ -41,6 +41,7 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private readonly char[] _chars = new char[(16 * 1024) + 4];
     private ReadOnlyMemory<char> _unread; // the part of _chars that is not yet in a line
     private bool _isBroken;
+    private bool _isReplaced;
 
     /// <summary>Completes when ssh has logged in.</summary>
     public Task OpenAsync(CancellationToken ct) => ExchangeAsync("connect", Finish, LoginTimeout, ct);
@@ -85,6 +86,17 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         Result(action, await ExchangeAsync(action, input, TransferTimeout, ct));
     }
 
+    /// <summary>Replaces the shell with a program that prints nothing before it has read some input.</summary>
+    /// <returns>the program's input and output, which the caller disposes</returns>
+    public async Task<Stream> ExecAsync(string[] words, CancellationToken ct)
+    {
+        // Some distributions omit /usr/local/bin from the PATH of sudo.
+        var command = $"PATH=$PATH:/usr/local/bin; echo '{Marker}ready'; exec {Quote(words)}\n";
+        await ExchangeAsync($"run {words[0]}", command, CommandTimeout, ct);
+        _isReplaced = true;
+        return connection;
+    }
+
     public static string Quote(params string[] words) =>
         string.Join(' ', words.Select(word => $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"));
 
@@ -95,7 +107,8 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
 
     public void Dispose()
     {
-        connection.Dispose();
+        if (!_isReplaced)
+            connection.Dispose();
         _mutex.Dispose();
     }
 

@@ -49,6 +49,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
             : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultTimeout;
         var source = new BinarySource(cli);
         var records = new MachineRecords(cli.Context);
+        MachineCommands.ReadPasswordFile(cli);
         var selected = await MachineCommands.SelectedClusterAsync(cli, ct);
         var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
         using var group = new MachineGroup(cli, cli.Arguments.Count > 0
@@ -79,6 +80,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         foreach (var binary in binaries)
             path?.RequireNoSkip(binary.Release);
         await group.PlanEachAsync(machine => Plan(machine, nodes, binaries));
+        await group.PlanEachAsync(SocketOwner.Report);
         group.ThrowIfFailed(NothingChanged);
         var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList(); // workers first, the leader last
         if (group.IsDryRun)

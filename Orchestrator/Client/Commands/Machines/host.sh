@@ -17,7 +17,7 @@ binary=${binary:-/usr/local/bin/swarmnet}
 staged=${binary%/*}/.swarmnet.new # on the same file system, so that a rename installs it
 unit=$(property FragmentPath)
 unit=${unit:-/etc/systemd/system/swarmnet.service}
-access=/etc/systemd/system/swarmnet.service.d/50-machine-access.conf
+access=/etc/systemd/system/swarmnet.service.d/50-machine-access.conf # only earlier releases wrote it
 
 # Runs in the session's own shell, which holds the lock until it ends.
 lock() {
@@ -66,7 +66,6 @@ facts() {
     echo "architecture=$(uname -m)"
     echo "distribution=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release | tr -d '"')"
     echo "libc=$(getconf GNU_LIBC_VERSION)"
-    echo "uid=${SUDO_UID:-0}"
     for program in apt-get dockerd nft ip conntrack wg apparmor_parser update-ca-certificates restic ufw firewall-cmd; do
         has $program && echo "has=$program"
     done
@@ -170,16 +169,6 @@ disable_service() {
     rm -f $access
     rmdir "${access%/*}" 2>/dev/null || true
     systemctl daemon-reload
-}
-
-grant_access() { # grant_access UID
-    mkdir -p "${access%/*}"
-    write_file $access "# Lets one account use the daemon through ssh. This amounts to root access.
-[Service]
-ExecStartPost=-$(command -v chown) $1 $socket
-"
-    systemctl daemon-reload
-    chown "$1" "$socket"
 }
 
 request() { # request TEXT: one HTTP exchange with the daemon
