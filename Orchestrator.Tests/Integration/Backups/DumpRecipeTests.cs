@@ -65,7 +65,7 @@ internal sealed class DumpRecipeTests : ManualTests
     [Test]
     public async Task MariaDB_is_restored()
     {
-        const string Sql = "swarmnet exec db mariadb --skip-ssl -uroot -psecret -Ne";
+        const string Sql = "swarmnet exec db mariadb --skip-ssl -uroot -plong-password -Ne";
         await StartAsync("blog", "--mount src=data,dst=/var/lib/mysql -e MARIADB_DATABASE=app -e MARIADB_USER=app "
             + "-e MARIADB_PASSWORD_FILE=/run/secrets/pw -e MARIADB_ROOT_PASSWORD_FILE=/run/secrets/pw "
             + "--health-cmd 'mariadb-admin --skip-ssl ping' --health-interval 1s --health-start-period 3m lab/mariadb:11");
@@ -85,7 +85,7 @@ internal sealed class DumpRecipeTests : ManualTests
     [Test]
     public async Task MongoDB_is_restored()
     {
-        const string Login = "-u root -p secret --authenticationDatabase admin --quiet";
+        const string Login = "-u root -p long-password --authenticationDatabase admin --quiet";
         await StartAsync("mongo", "--mount src=data,dst=/data/db -e MONGO_INITDB_ROOT_PASSWORD_FILE=/run/secrets/pw "
             + "--health-cmd 'netstat -ltn | grep 0.0.0.0:27017' --health-interval 1s --health-start-period 3m lab/mongo:8");
         await ProveAsync(
@@ -106,7 +106,7 @@ internal sealed class DumpRecipeTests : ManualTests
         await StartClusterAsync(hosts: 1);
         await LoadImagesAsync(archive);
         await RunEachAsync($"""
-            printf secret | swarmnet secret create pw -
+            printf long-password | swarmnet secret create pw -
             {Create} --name db --init --pull missing --secret pw {service}
             swarmnet volume backup --repository {Repository} --password-secret pw data
             """);

@@ -79,7 +79,7 @@ public sealed class DnsDomainTests : IAsyncDisposable
         await _rig.DeployAsync(Spec(Wildcard));
         Assert.That((await _rig.FailedAsync(Wildcard, 0)).Error, Does.Contain("install a current release"));
         await InstallAsync("""echo "refused $DNS_KEY" >&2; exit 1""");
-        await _rig.OutputAsync("secret update dns -", "DNS_KEY=second");
+        await _rig.OutputAsync("secret update dns -", "DNS_KEY=second-long-key");
         var row = await _rig.UntilAsync(Wildcard, row => row.Failure!.Error.Contains("refused"), 0);
         Assert.That(row.Failure!.Error, Does.EndWith("exited with code 1: refused [DNS_KEY]"));
     }
@@ -92,6 +92,14 @@ public sealed class DnsDomainTests : IAsyncDisposable
         await StartedAsync(0);
         _clock.Advance(LegoOrder.TimeLimit);
         Assert.That((await _rig.FailedAsync(Wildcard, 0)).Error, Is.EqualTo("lego did not complete the order within 30 minutes"));
+    }
+
+    [TestCase("no administrator", "(output withheld: it could reveal a short secret)")]
+    [TestCase("no zone in eu-west-1", "no zone in [B]")]
+    public void A_credential_that_is_a_word_is_not_marked_in_an_error(string error, string expected)
+    {
+        var secret = new Secret { Id = new FileId("id"), Name = "dns", Data = "A=admin\nB=eu-west-1"u8.ToArray() };
+        Assert.That(new DnsCredentials(secret).Redact(error), Is.EqualTo(expected));
     }
 
     [Test]

@@ -192,10 +192,10 @@ public sealed class PluginHostTests
         var key = string.Concat(Enumerable.Range(1000, 3000));
         var record = Demo with
         {
-            Settings = StringMap.Empty.Add("key", key).Add("pem", "first-line\r\nsecond-line"), SecretSettings = ["key", "pem"],
+            Settings = StringMap.Empty.Add("key", key).Add("pem", "first-line\r\nsecond-line-2"), SecretSettings = ["key", "pem"],
         };
         using var text = new StringReader(
-            $"a {key}\nsecond-line\u001b!\r\n{new string('x', 3000)}\n{string.Concat(Enumerable.Repeat("more\n", 300))}last");
+            $"a {key}\nsecond-line-2\u001b!\r\n{new string('x', 3000)}\n{string.Concat(Enumerable.Repeat("more\n", 300))}last");
         var copying = new PluginOutput("demo", new StoppedClock(), _log)
             .CopyAsync(text, new PluginRedaction(new PluginManifest { Name = "demo" }, record), CancellationToken.None);
         Assert.That(await copying, Is.EqualTo("last"));

@@ -301,7 +301,7 @@ public sealed class ReviewFormatTests
     public void A_response_without_one_Boolean_is_no_verdict(string body) =>
         Assert.That(PluginVerdict.Parse(Encoding.UTF8.GetBytes(body), Redaction), Is.Null);
 
-    [TestCase("\"a\\u001b[2Jb\"", "a [2Jb"), TestCase("\"bad hunter2\"", "bad ***"), TestCase("7", ""), TestCase("\"\\ud800\"", "")]
+    [TestCase("\"a\\u001b[2Jb\"", "a [2Jb"), TestCase("\"bad hunter2\"", "(output withheld: it could reveal a short secret)"), TestCase("7", ""), TestCase("\"\\ud800\"", "")]
     public void A_refusal_stands_whatever_its_reason_is(string reason, string shown)
     {
         var verdict = PluginVerdict.Parse(Encoding.UTF8.GetBytes($$"""{"allowed":false,"reason":{{reason}}}"""), Redaction)!;

@@ -143,12 +143,12 @@ internal sealed class TaskProberTests
         var secret = new FileReference { Id = new FileId("f1"), Name = "db", Target = "swarmnet.env:PASSWORD" };
         rig.Worker.Apply(Assignments.Complete(1, task with { Template = new() { Container = task.Template.Container with { Secrets = [secret] } } }));
         await Eventually.True("the wait", () => rig.Failed.Contains("Prepare: waiting for a manager to send secret db"));
-        rig.Worker.Apply(new SecretOrConfigSet { Put = [new SecretOrConfigContent { Id = secret.Id, Data = "hunter2\n"u8.ToArray() }] });
+        rig.Worker.Apply(new SecretOrConfigSet { Put = [new SecretOrConfigContent { Id = secret.Id, Data = "hunter2hunter2\n"u8.ToArray() }] });
 
         await ProbeAsync(rig, 15);
-        await UntilErrorAsync(rig, "not ready: the probe command exited with code 1: denied: -p<hidden> ");
+        await UntilErrorAsync(rig, "not ready: the probe command exited with code 1: denied: -p<hidden>");
         var prepared = rig.Runtime.Prepared.Values.Single();
-        Assert.That((prepared.Container.Env.Single(), prepared.Files), Is.EqualTo(("PASSWORD=hunter2\n", (TaskFolder?)null)));
+        Assert.That((prepared.Container.Env.Single(), prepared.Files), Is.EqualTo(("PASSWORD=hunter2hunter2\n", (TaskFolder?)null)));
         Assert.That(rig.Records.Single().Assignment.Template.Container.Env, Is.Empty);
     }
 

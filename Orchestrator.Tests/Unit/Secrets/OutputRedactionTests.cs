@@ -15,19 +15,33 @@ namespace Orchestrator.Tests.Unit.Secrets;
 public sealed class OutputRedactionTests
 {
     private const string Url = "postgres://app:hunter2@db/shop";
+    private const string Withheld = "(output withheld: it could reveal a short secret)";
     private static readonly FileReference File = new() { Id = new FileId("f1"), Name = "url", Target = "url" };
     private static readonly SecretOrConfigSet Content = new() { Put = [new() { Id = File.Id, Data = Encoding.UTF8.GetBytes(Url) }] };
 
     [TestCase(Url, $"bad URL {Url}.", "bad URL <hidden>.")]
-    [TestCase(Url, "postgres refused hunter2", "postgres refused <hidden>")]
-    [TestCase($"URL={Url}", "refused hunter2", "refused <hidden>")]
-    [TestCase("USER=app\r\nPASSWORD='hunter2'\r\n", "app: hunter2", "app: <hidden>")]
-    [TestCase("""{"password": "hunter2"}""", "password hunter2", "password <hidden>")]
+    [TestCase("postgres://app:hunter2hunter@db", "refused hunter2hunter", "refused <hidden>")]
+    [TestCase("{\n  \"key\": \"0123456789abcdef\"\n}", """{"up":false}""", """{"up":false}""")]
     [TestCase("0123456789abcdefghijklmnop", "key 456789abcdefghi...", "key <hidden>...")]
     [TestCase("", "Bearer swarmnet-task_t.a.1.x-Y_z expired", "Bearer <hidden> expired")]
     [TestCase(Url, "db:5432 - no response", "db:5432 - no response")]
     public void Secrets_and_their_parts_are_hidden(string secret, string output, string expected) =>
         Assert.That(OutputRedaction.Redact(output, [secret], mayBeTruncated: false), Is.EqualTo(expected));
+
+    [TestCase("app", "application failed")]
+    [TestCase("app\n", "connection refused")]
+    [TestCase("password", "password authentication failed")]
+    [TestCase("postgres://app:postgres@db", "postgresql is down")]
+    [TestCase("first-long-line\napp", "application failed")]
+    [TestCase(Url, "postgres refused hunter2")]
+    [TestCase($"URL={Url}", "refused hunter2")]
+    [TestCase("USER=app\r\nPASSWORD='hunter2'\r\n", "app: hunter2")]
+    [TestCase("""{"password": "hunter2"}""", "password hunter2")]
+    public void No_placeholder_stands_for_a_short_secret(string secret, string output) =>
+        Assert.That(OutputRedaction.Redact(output, ["0123456789abcdef", secret], mayBeTruncated: false), Is.EqualTo(Withheld));
+
+    [Test]
+    public void No_output_stays_empty() => Assert.That(OutputRedaction.Redact("", ["app"], mayBeTruncated: false), Is.Empty);
 
     [Test]
     public void No_truncation_reveals_the_end_of_a_secret() => Assert.That(

@@ -86,8 +86,8 @@ internal sealed class ContainerSetupTests
 
     [TestCase("rejected: horse battery", "rejected: <hidden>")]
     [TestCase("\uFFFDse battery is wrong", "<hidden> is wrong")]
-    [TestCase("db://staple@host, staple", "<hidden>, <hidden>")]
-    [TestCase("two: second line", "two: <hidden>")]
+    [TestCase("db://staple-staple@host, staple-staple", "<hidden>, <hidden>")]
+    [TestCase("two: a second line", "two: <hidden>")]
     [TestCase("yes", "yes")]
     public void Output_shows_no_secret_nor_its_end(string line, string expected)
     {
@@ -101,8 +101,8 @@ internal sealed class ContainerSetupTests
         {
             Put =
             [
-                new() { Id = new FileId("a"), Data = "horse battery\rsecond line"u8.ToArray() },
-                new() { Id = new FileId("b"), Data = "staple"u8.ToArray() },
+                new() { Id = new FileId("a"), Data = "horse battery\ra second line"u8.ToArray() },
+                new() { Id = new FileId("b"), Data = "staple-staple"u8.ToArray() },
                 new() { Id = new FileId("c"), Data = "db://{{secret \"b\"}}@host"u8.ToArray(), IsTemplate = true },
             ],
         });

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Orchestrator.Core.Security;
 
 namespace Orchestrator.Control.Certificates;
 
@@ -45,7 +46,12 @@ public sealed partial class DnsCredentials
             orderby form.Length descending
             select (variable.Key, form);
         foreach (var (name, form) in secrets)
+        {
+            // Other short values, such as a region, are no words that a reader could infer from the text around them.
+            if (ShortSecrets.IsShort(form) && form.All(char.IsLetter) && text.Contains(form, StringComparison.Ordinal))
+                return ShortSecrets.Withheld;
             text = text.Replace(form, $"[{name}]", StringComparison.Ordinal);
+        }
         return UrlQuery.Replace(text, "");
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.Core.Security;
 using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
@@ -192,8 +193,10 @@ internal sealed class ResticProcess(
     private string Redacted(string line)
     {
         foreach (var secret in (ReadOnlySpan<string>)[access.SecretKey, access.AccessKey])
-            if (secret.Length >= 8)
-                line = line.Replace(secret, "***", StringComparison.Ordinal);
+            if (secret.Length >= 8 && line.Contains(secret, StringComparison.Ordinal))
+                line = secret == access.SecretKey && ShortSecrets.IsShort(secret)
+                    ? ShortSecrets.Withheld
+                    : line.Replace(secret, "***", StringComparison.Ordinal);
         return line;
     }
 }
