@@ -24,7 +24,7 @@ internal sealed class RevisionCommandsTests
     [Test]
     public async Task An_update_is_previewed_applied_rolled_back_and_listed_in_the_history()
     {
-        Assert.That(await ServiceAsync("update", "--dry-run", "--env-add", "V=2", "web"),
+        Assert.That(await ServiceAsync("update", "--dry-run", "--show-values", "--env-add", "V=2", "web"),
             Does.Contain("3 tasks").And.Contain("V=2"));
         Assert.That(await VersionsAsync(), Is.EqualTo("V=1 V=1 V=1"), "nothing was changed");
         await ServiceAsync("update", "--quiet", "--env-add", "V=2", "web");

@@ -46,7 +46,7 @@ public sealed class RemoteDeployLabTests
 
         Assert.That(
             await DeployAsync("red", "two", "mkdir -p data/in; echo local | tee state.db >data/in/row"),
-            Does.Contain("local files in ./data are not sent").And.Contain("local files are not sent to /state.db"));
+            Does.Contain("local files in ./data are not sent").And.Contain("local files in ./state.db are not sent"));
         Assert.That(await ExecAsync("/conf/show; cat /in/row /state.db"), Is.EqualTo("two two two two kept kept"));
 
         var node = (await OnLaptopAsync("s --context red volume inspect --format '{{.Node}}' shop_path.data")).Trim();

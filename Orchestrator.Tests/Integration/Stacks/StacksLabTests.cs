@@ -100,7 +100,7 @@ internal sealed class StacksLabTests
         await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace("ROUND: \"1\"", "ROUND: \"2\""));
         var preview = await DeployAsync(file, "--dry-run");
         Assert.That(preview.ExitCode, Is.EqualTo(7));
-        Assert.That(preview.Output, Does.Contain("shop_worker").And.Contain("ROUND=2").And.Not.Contain("shop_web"));
+        Assert.That(preview.Output, Does.Contain("shop_worker").And.Contain("ROUND=<hidden>").And.Not.Contain("shop_web"));
         (await DeployAsync(file)).Succeeded();
         await KillAsync(1);
         (await _cluster.Manager.SwarmnetAsync("service", "rollback", "shop_worker")).Succeeded();

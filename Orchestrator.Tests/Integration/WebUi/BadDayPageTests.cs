@@ -67,7 +67,7 @@ internal sealed class BadDayPageTests
         await PageBrowser.CheckWidthsAsync(viewer, "map");
         await problems.GetByRole(AriaRole.Link, new() { Name = "shop", Exact = true }).ClickAsync();
         await Expect(viewer.GetByLabel("Last log lines")).ToHaveTextAsync($"no column {Markup}");
-        await Expect(Revision(viewer, 2)).ToContainTextAsync(new Regex($"failed.*by local administrator.*Add {Regex.Escape(Markup)}.*VERSION=1.*VERSION=2"));
+        await Expect(Revision(viewer, 2)).ToContainTextAsync(new Regex($"failed.*by local administrator.*Add {Regex.Escape(Markup)}.*VERSION=<hidden>.*VERSION=<hidden>"));
         await Expect(viewer.GetByRole(AriaRole.Table, new() { Name = "One-shots" })).ToContainTextAsync("shop_migratefailed");
         await Expect(viewer.Locator("main img")).ToHaveCountAsync(0);
         await Expect(viewer.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
@@ -77,7 +77,7 @@ internal sealed class BadDayPageTests
         await PageBrowser.CheckWidthsAsync(deployer, "stack");
         await Button(deployer, "Roll back").ClickAsync();
         await Expect(deployer.GetByLabel("Preview")).ToContainTextAsync(
-            new Regex("returns to revision 1.*shop_web.*VERSION=2.*VERSION=1.*shop_migrate is skipped"));
+            new Regex("returns to revision 1.*shop_web.*VERSION=<hidden>.*VERSION=<hidden>.*shop_migrate is skipped"));
         await PageBrowser.CheckWidthsAsync(deployer, "rollback");
         Assert.That(await SwarmnetAsync("stack", "history", "shop"), Does.Not.Contain("rollback"));
         Assert.That(await SwarmnetAsync("audit"), Does.Not.Contain("rollback service"));

@@ -151,7 +151,7 @@ public sealed class BadInputTests
 
     [TestCase(""" "Image":"" """, 400, "ContainerSpec: image reference must be provided")]
     [TestCase(""" "Image":"a b" """, 400, "image reference is not valid")]
-    [TestCase(""" "Env":["=x"] """, 400, "'=x' has no name")]
+    [TestCase(""" "Env":["=x"] """, 400, "ContainerSpec.Env: an entry has no name")]
     [TestCase(""" "Env":["A=\u0000"] """, 400, "NUL character")]
     [TestCase(""" "Args":["\u0000"] """, 400, "NUL character")]
     [TestCase(""" "Dir":"tmp" """, 400, "not an absolute path")]

@@ -48,6 +48,20 @@ public sealed class ClusterEngineTests
     public async Task A_container_is_listed_under_its_plain_name_first() => Assert.That(
         (await _host.GetAsync("/containers/json")).Body, Does.Contain("""["/b","/far/b"]"""));
 
+    [TestCase("viewer:*", "PASSWORD=<hidden>")]
+    [TestCase("deployer:*", "PASSWORD=x")]
+    public async Task A_container_has_values_only_for_a_user_who_may_update(string role, string expected)
+    {
+        await _host.CreateRoleAsync("monitor", "read:engine");
+        var user = await _host.CreateUserAsync("ann", "monitor:*", role);
+        Assert.That((await user.GetAsync("/containers/app/json")).Body, Does.Contain(expected));
+    }
+
+    [Test]
+    public async Task A_container_is_not_created_with_a_hidden_value() => Assert.That(
+        TestUsers.Expect(400, await _host.PostAsync("/containers/create", """{"Image":"app:1","Env":["A=<hidden>"]}""")).Message,
+        Does.Contain("variable A has the placeholder"));
+
     [TestCase("true", "swarm")]
     [TestCase("false", "b")]
     public async Task Tasks_are_selected_by_their_filter(string isTask, string ids)
@@ -290,6 +304,7 @@ public sealed class ClusterEngineTests
                 """,
             ["containers", var name, "json"] when name == own => $$"""{"Id":"1234","Name":"/{{own}}"}""",
             ["containers", "both", "json"] => $$"""{"Id":"{{own}}1","Name":"/both"}""",
+            ["containers", "app", "json"] when own == "b" => """{"Id":"app","Name":"/app","Config":{"Env":["PASSWORD=x"]}}""",
             ["containers", "db", "json"] => """{"Id":"db12","Name":"/other"}""",
             ["images", "json"] => """[{"Id":"1","RepoTags":["app:1"]},{"Id":"2","RepoTags":["junk:1"]}]""",
             ["images", _, "get"] or ["images", "load"] => "{}",

@@ -29,7 +29,7 @@ public sealed class RevisionEndpointTests
             Container(spec)["Env"] = JsonNode.Parse("""["A=1","B=3"]""");
             Container(spec)["Args"] = JsonNode.Parse("""["serve","-v"]""");
         });
-        var revisions = (await host.GetAsync($"{Web}/revisions")).Json.AsArray();
+        var revisions = (await host.GetAsync($"{Web}/revisions?showValues=1")).Json.AsArray();
         Assert.That(revisions.Select(revision => ((int)revision!["Number"]!, (bool)revision["Current"]!)),
             Is.EqualTo(new[] { (1, false), (2, false), (3, true) }));
         Assert.That(revisions[0]!["Changes"], Is.Null);

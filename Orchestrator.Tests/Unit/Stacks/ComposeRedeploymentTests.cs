@@ -123,7 +123,7 @@ public sealed class ComposeRedeploymentTests
         var image = $"shop_app:latest@sha256:{new string('a', 64)}";
         Assert.That(await _cluster.RefusedAsync(ExitCode.Usage, Deploy, Built), Does.Contain("--build"));
         await _cluster.OkAsync(Deploy, Compose($"app: image: '{image}'"));
-        Assert.That((await _cluster.RunAsync(Diff, Built)).Out, Does.Contain("+ A=1"));
+        Assert.That((await _cluster.RunAsync(Diff, Built)).Out, Does.Contain("+ A=<hidden>"));
         await _cluster.OkAsync("stack deploy -d -c - shop", Built);
         Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Is.EqualTo(image));
     }

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Volumes;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Access;
@@ -94,6 +95,48 @@ public sealed class UploadedPathTests
         Assert.That(await DeployAsync("./data:/etc/d", "data/app.db=1"), Does.Contain("the local files in ./data are not sent"));
         Assert.That(await DeployAsync("./data:/etc/d", $"data/a={Oversized}"), Does.Contain("keeps its data"));
         Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [TestCase("./data:/d", "", "data/app.db", "app.db", true)]
+    [TestCase("./data:/d", "data/in/app.db=", "data/in/app.db", "in/app.db", false)]
+    [TestCase("./app.db:/d:rw", "app.db=", "app.db", "app.db", false)]
+    [TestCase("./app.db:/d:rw", "app.db=", "app.db", "app.db", true)]
+    public async Task Files_that_a_volume_would_not_take_are_not_stored(
+        string volumes, string first, string local, string inVolume, bool isRemoved)
+    {
+        await DeployAsync(volumes, first);
+        File.WriteAllText(Path.Join(await CreateVolumeAsync(), inVolume), "production");
+        if (isRemoved)
+            await RemoveStackAsync();
+        foreach (var content in (string[])["private", "changed"])
+            Assert.That(await DeployAsync(volumes, $"{local}={content}"), Does.Contain("are not sent"));
+        var stored = _host.State.Secrets.Values.SelectMany(secret => FileBundle.Unpack(secret.Data.ToArray()));
+        Assert.That(stored.Sum(entry => entry.Content.Length), Is.Zero);
+        Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_volume_without_the_data_of_a_task_gets_the_files([Values("site/a=", "site/a=1")] string first, [Values] bool isRemoved)
+    {
+        await DeployAsync("./site:/s", first);
+        await CreateVolumeAsync();
+        if (isRemoved)
+            await RemoveStackAsync();
+        await DeployAsync("./site:/s", "site/a=2");
+        Assert.That(Files, Is.EqualTo("/s/a=2"));
+    }
+
+    [TestCase("site/a=", 4, "/s/a=")]
+    [TestCase("site/a=1", 0, "/s/a=2")]
+    public async Task Without_its_node_only_a_volume_that_had_files_gets_new_ones(string first, int exitCode, string files)
+    {
+        await DeployAsync("./site:/s", first);
+        var unreachable = _host.Context.Manager;
+        await CreateVolumeAsync();
+        _host.Context.Manager = unreachable;
+        var outcome = await RunAsync("./site:/s", "site/a=2");
+        Assert.That((outcome.ExitCode, Files), Is.EqualTo((exitCode, files)), outcome.Error);
+        await DeployAsync("./site:/s", first);
     }
 
     [Test]
@@ -304,6 +347,34 @@ public sealed class UploadedPathTests
         var deep = new string('x', 70);
         await DeployAsync($"./a/b:/1 ./a.b:/2 ./a-b:/3 ./A/b:/4 ../a/b:/5 ./{deep}1:/6 ./{deep}2:/7", "");
         Assert.That(Container.Mounts.Select(mount => mount.Source.ToLowerInvariant()), Is.Unique.And.All.Match("^shop_path[-.a-z0-9]{1,55}$"));
+    }
+
+    /// <summary>Creates the service's volume with its upload, as the node does when the first task starts.</summary>
+    /// <returns>its directory</returns>
+    private async Task<string> CreateVolumeAsync()
+    {
+        var (mount, directory) = (Container.Mounts.Single(), Directory.CreateDirectory(Path.Join(_home, "volume")).FullName);
+        foreach (var secret in Container.Secrets)
+        {
+            var entries = FileBundle.Unpack(_host.State.Secrets[secret.Id.Value].Data.ToArray());
+            if (mount.Volume?.Subpath is [_, ..] name)
+                entries = [entries.Single() with { Name = name }];
+            Assert.That(new VolumePopulator(directory, entries).Apply(0, 0));
+        }
+        await _host.ApplyAsync(Change.Create(
+            new Volume { Id = "0123456789", Name = mount.Source, EngineName = mount.Source, NodeId = FakeNode.Id, IsCreated = true }));
+        _host.Context.Manager = _host.Context.Manager! with
+        {
+            Streams = new ScriptedNodes((_, request, stream) =>
+                ScriptedNodes.SendAsync(stream, UploadExaminer.Examine(directory, (UploadStreamRequest)request))),
+        };
+        return directory;
+    }
+
+    private async Task RemoveStackAsync()
+    {
+        var outcome = await _user.RunLineAsync("stack rm shop");
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
     }
 
     private void LetNodesReport(Func<IEnumerable<string>, PathReport> examine) => _host.Context.Manager = _host.Context.Manager! with

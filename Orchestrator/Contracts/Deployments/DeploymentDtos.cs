@@ -15,6 +15,9 @@ public sealed record DeploymentDto
     /// <summary>Also report where the tasks of new services would run.</summary>
     public bool Placement { get; set; }
 
+    /// <summary>Report changed variables with their values. This needs the permission to update services.</summary>
+    public bool ShowValues { get; set; }
+
     /// <summary>Required in a submission.</summary>
     public string? Stack { get; set; }
 

@@ -96,6 +96,28 @@ public sealed record PathNodesDto
     public bool OnLocalDisk { get; set; }
 }
 
+/// <summary>Describes the project files that a client is about to upload for a volume, without their content.</summary>
+public sealed record UploadCheckDto
+{
+    public string? Volume { get; set; }
+
+    /// <summary>The name of the secret that would hold the files.</summary>
+    public string? Secret { get; set; }
+
+    /// <summary>Relative to the volume's root, as are the files.</summary>
+    public IReadOnlyList<string>? Folders { get; set; }
+
+    public IReadOnlyList<string>? Files { get; set; }
+}
+
+public sealed record UploadVerdictDto
+{
+    /// <summary>The volume started empty, and has the data of a task. It would not take the files.</summary>
+    public bool HasOnlyData { get; set; }
+}
+
+[JsonSerializable(typeof(UploadCheckDto))]
+[JsonSerializable(typeof(UploadVerdictDto))]
 [JsonSerializable(typeof(PathNodesDto))]
 [JsonSerializable(typeof(PathBindRequestDto))]
 [JsonSerializable(typeof(BoundPathsDto))]

@@ -14,6 +14,10 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     /// <summary>No upload has put content into the volume, so it holds only data, and no outdated code.</summary>
     public bool StartedEmpty() => UploadManifest.Read(directory).ListsNoContent(entries);
 
+    /// <summary>Whether the volume started empty and a task has written to it. Needs only the entries' names and
+    /// kinds, and changes nothing.</summary>
+    public bool HasOnlyData() => StartedEmpty() && UploadManifest.Read(directory).ReadUpload(directory) is null;
+
     /// <summary>Safe to repeat after an interruption, and while other tasks use the volume.</summary>
     /// <returns>false if the sync is rejected or unfinished: the volume contains a task's data, a task is writing to an
     /// outdated file, or a task mounts an entry that must be deleted</returns>

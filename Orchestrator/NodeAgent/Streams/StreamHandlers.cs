@@ -59,6 +59,11 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         }),
         PathStreamRequest query => OutputOnly(async (stream, ct) =>
             await FrameStream.WriteFrameAsync(stream, HostPaths.Examine(query.Paths), ct)),
+        UploadStreamRequest query when agent.Runtime is IVolumeRuntime volumes => OutputOnly(async (stream, ct) =>
+        {
+            if (await UploadExaminer.ExamineAsync(volumes, query, ct) is { } report)
+                await FrameStream.WriteFrameAsync(stream, report, ct);
+        }),
         _ => null,
     };
 

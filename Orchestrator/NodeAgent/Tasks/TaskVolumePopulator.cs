@@ -53,8 +53,8 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
                 + "there or has a file open or mounted", HasFailed: true);
         return dataVolumes.Count == 0
             ? new()
-            : new($"local files are not sent to {string.Join(", ", dataVolumes)}: the volume started empty, and "
-                + "keeps its data");
+            : new($"the stored upload is not copied to {string.Join(", ", dataVolumes)}: the volume started empty, "
+                + "and keeps its data");
     }
 
     private async Task<bool> TryApplyAsync(VolumePopulator populator, FileReference secret, CancellationToken ct)

@@ -57,7 +57,7 @@ internal static class DocumentedRoutes
     [
         new("GET /swarmnet/v1/services/{id}/revisions", "listServiceRevisions", "List the stored revisions of a service")
         {
-            Parameters = [ServiceId, new("spec", "Number of the revision whose spec is included", "integer")],
+            Parameters = [ServiceId, new("spec", "Number of the revision whose spec is included", "integer"), ExtensionRoutes.ShowValues],
             Response = RouteBody.Of(WireJson.Default.IReadOnlyListRevisionDto),
             Errors = [404],
         },
@@ -81,7 +81,7 @@ internal static class DocumentedRoutes
         },
         new("POST /swarmnet/v1/services/{id}/changes", "planServiceUpdate", "Preview an update of a service")
         {
-            Parameters = [ServiceId, ExtensionRoutes.SkipAdmission],
+            Parameters = [ServiceId, ExtensionRoutes.SkipAdmission, ExtensionRoutes.ShowValues],
             Request = RouteBody.Of(WireJson.Default.ServiceSpecDto),
             Response = RouteBody.Of(WireJson.Default.ServiceChangeDto),
             Errors = [400, 404],

@@ -6,6 +6,9 @@ internal static class ExtensionRoutes
 {
     public static RouteParameter SkipAdmission => new("skipAdmission", "Do not call the admission plugins.", "boolean");
 
+    public static RouteParameter ShowValues =>
+        new("showValues", "Include the values of changed variables. Also needs `update service`.", "boolean");
+
     public static RouteRow[] Rows =>
     [
         new("POST /swarmnet/v1/admission/review", "reviewService", "Have the admission plugins review a service spec")

@@ -27,6 +27,13 @@ internal static class PathRoutes
             Response = Paths,
             Errors = [400],
         },
+        new("POST /swarmnet/v1/paths/check-upload", "checkUpload", "Check whether a volume would take project files")
+        {
+            Description = "Send it before the secret with the files. Status 409 means that the volume's node has not responded.",
+            Request = RouteBody.Of(PathJson.Wire.UploadCheckDto),
+            Response = RouteBody.Of(PathJson.Wire.UploadVerdictDto),
+            Errors = [400, 409],
+        },
         new("POST /swarmnet/v1/paths/reset", "resetPath", "Bind a host path to another node")
         {
             Parameters =

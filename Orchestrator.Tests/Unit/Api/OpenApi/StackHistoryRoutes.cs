@@ -17,7 +17,7 @@ internal static class StackHistoryRoutes
     [
         new($"GET {Path}/revisions", "listStackRevisions", "List the stored revisions of a stack")
         {
-            Parameters = [Stack],
+            Parameters = [Stack, ExtensionRoutes.ShowValues],
             Response = RouteBody.Of(StackHistoryJson.Wire.IReadOnlyListStackRevisionDto),
             Errors = [404],
         },

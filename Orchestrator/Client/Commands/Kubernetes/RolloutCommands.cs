@@ -35,7 +35,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildHistory() => ForNamedWorkloads(
         "rollout history", "List the stored revisions of a workload and the changes in each.", HistoryAsync,
-        ["swarmnet rollout history deployment/web"]);
+        ["swarmnet rollout history deployment/web"], SpecChanges.ShowValuesFlag);
 
     private static CliCommand ForNamedWorkloads(
         string path, string summary, Func<Invocation, KubeWorkload, CancellationToken, Task<int>> act,
@@ -181,7 +181,8 @@ internal static class RolloutCommands
     private static async Task<int> HistoryAsync(Invocation cli, KubeWorkload workload, CancellationToken ct)
     {
         var table = new TextTable("REVISION", "CHANGE-CAUSE");
-        foreach (var revision in await cli.Api.ListRevisionsAsync(workload.Service.Id, ct))
+        var showsValues = cli.IsOn(SpecChanges.ShowValues);
+        foreach (var revision in await cli.Api.ListRevisionsAsync(workload.Service.Id, ct, showsValues))
         {
             var changes = (revision.Changes ?? []).Where(change => change.Field != $"Labels.{StackLabels.Image}");
             var cause = string.Join("; ", changes.Select(SpecChanges.Line));

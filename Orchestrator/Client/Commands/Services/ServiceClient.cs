@@ -61,10 +61,11 @@ internal static class ServiceClient
 
     /// <summary>Reports what an update to the given spec would change.</summary>
     public static Task<ServiceChangeDto> CompareServiceAsync(
-        this ApiClient api, ServiceDto service, bool skipsAdmission, CancellationToken ct) =>
+        this ApiClient api, ServiceDto service, bool skipsAdmission, CancellationToken ct, bool showsValues = false) =>
         api.PostAsync(
             ApiQuery.With(
-                ApiQuery.Path(Extensions, service.Id, "/changes"), ("skipAdmission", skipsAdmission ? "1" : null)),
+                ApiQuery.Path(Extensions, service.Id, "/changes"), ("skipAdmission", skipsAdmission ? "1" : null),
+                ("showValues", showsValues ? "1" : null)),
             ApiBody.Of(service.Spec, WireJson.Default.ServiceSpecDto), WireJson.Default.ServiceChangeDto, ct);
 
     /// <summary>Runs the admission plugins on a spec whose networks, secrets and configs need not exist.</summary>
@@ -95,8 +96,10 @@ internal static class ServiceClient
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("services", name), ("single", "true")), ct);
 
     public static Task<IReadOnlyList<RevisionDto>> ListRevisionsAsync(
-        this ApiClient api, string id, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.Path(Extensions, id, "/revisions"), () => WireJson.Default.IReadOnlyListRevisionDto, ct);
+        this ApiClient api, string id, CancellationToken ct, bool showsValues = false) =>
+        api.GetAsync(
+            ApiQuery.With(ApiQuery.Path(Extensions, id, "/revisions"), ("showValues", showsValues ? "1" : null)),
+            () => WireJson.Default.IReadOnlyListRevisionDto, ct);
 
     /// <returns>null if the revision is not stored</returns>
     public static async Task<ServiceSpecDto?> GetRevisionSpecAsync(

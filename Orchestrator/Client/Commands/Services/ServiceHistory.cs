@@ -10,11 +10,12 @@ internal static class ServiceHistory
     {
         Examples = ["swarmnet service history web", "swarmnet service rollback --to 3 web"],
         NameArgument = ServiceClient.Kind,
-        Flags = [Flag.Format("table or json")],
+        Flags = [Flag.Format("table or json"), SpecChanges.ShowValuesFlag],
     };
 
     private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation cli, CancellationToken ct) =>
-        await cli.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, ct);
+        await cli.Api.ListRevisionsAsync(
+            (await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, ct, cli.IsOn(SpecChanges.ShowValues));
 
     private static void Write(Invocation cli, IReadOnlyList<RevisionDto> revisions)
     {

@@ -21,12 +21,14 @@ internal static class ServiceUpdate
             .. SpecBuilder.UpdateOptions(), .. ConvergenceOptions.Flags().In(FlagSection.Output),
             Flag.Switch("--dry-run", "Show the changes and how many tasks they would replace, without applying them")
                 .In(FlagSection.General),
+            SpecChanges.ShowValuesFlag.In(FlagSection.General),
         ],
     };
 
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         ConvergenceOptions.Timeout(cli);
+        SpecChanges.RequireDryRunForValues(cli);
         var name = cli.Arguments[0];
         var service = await NameSearch.ServiceAsync(cli, name, ct);
         var rollback = cli.IsOn("--rollback");

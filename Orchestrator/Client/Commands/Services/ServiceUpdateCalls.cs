@@ -16,7 +16,8 @@ internal static class ServiceUpdateCalls
 
     public static Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
         SendAsync(
-            cli, service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct),
+            cli, service.Spec,
+            () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct, cli.IsOn(SpecChanges.ShowValues)),
             plan => plan.Warnings);
 
     /// <summary>A dry run of the placement of a new service's tasks.</summary>

@@ -1,10 +1,23 @@
+using System.CommandLine;
 using Orchestrator.Client.Commands.Scheduling;
 
 namespace Orchestrator.Client.Commands.Services;
 
 internal static class SpecChanges
 {
+    public const string ShowValues = "--show-values";
+
     private const int MaxValueLength = 60;
+
+    public static Option ShowValuesFlag =>
+        Flag.Switch(ShowValues, "Show the values of changed variables; needs the permission to update services");
+
+    /// <summary>For a command that prints changes only as a dry run.</summary>
+    public static void RequireDryRunForValues(Invocation cli)
+    {
+        if (cli.IsOn(ShowValues) && !cli.IsOn("--dry-run"))
+            throw CliException.Usage($"{ShowValues} requires --dry-run");
+    }
 
     public static void Write(TextWriter output, ServiceChangeDto plan)
     {

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Kubernetes;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -28,7 +29,9 @@ internal sealed class ManifestStack
     public async Task<int> DiffAsync(CancellationToken ct)
     {
         var (targets, namespaces) = await PlanAsync(ct);
-        await new StackDeployment(namespaces, _cli.Out) { BaseIndex = null }.ValidateAsync(isPreview: true, ct);
+        var showsValues = _cli.IsOn(SpecChanges.ShowValues);
+        await new StackDeployment(namespaces, _cli.Out) { BaseIndex = null, ShowsValues = showsValues }
+            .ValidateAsync(isPreview: true, ct);
         if (namespaces.All(ns => ns.IsEmpty))
         {
             StackDiff.Write(_cli, new() { OneShots = [.. namespaces.SelectMany(ns => ns.Changes.OneShots)] });

@@ -11,11 +11,11 @@ internal static class ServicePreviews
 {
     /// <summary>Adds the managers' preview to the planned change of each service in one namespace. If the namespace is
     /// new, <see cref="NamespaceDeploy.ExistingCli"/> sends the requests in the default namespace instead.</summary>
-    public static Task<StackChanges> CreateAsync(NamespaceDeploy ns, CancellationToken ct) =>
+    public static Task<StackChanges> CreateAsync(NamespaceDeploy ns, bool showsValues, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Changes, async change =>
         {
             if (!ns.IsNew)
-                change = await CompareAsync(ns.Cli, change, ns.Changes, ct);
+                change = await CompareAsync(ns.Cli, change, ns.Changes, showsValues, ct);
             var warnings = change.Diff?.Warnings ?? change.Placement?.Warnings ?? [];
             return change.NeedsApply
                 ? change with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, change, ct)] }
@@ -27,14 +27,15 @@ internal static class ServicePreviews
         (await ns.ExistingCli.Api.ReviewServiceAsync(change.Desired, ns.IsNew ? ns.Name : null, ct)).Warnings;
 
     private static async Task<ServiceChange> CompareAsync(
-        Invocation cli, ServiceChange change, StackChanges changes, CancellationToken ct)
+        Invocation cli, ServiceChange change, StackChanges changes, bool showsValues, CancellationToken ct)
     {
         var spec = WithExistingObjects(change.Desired, changes);
         try
         {
             if (change.Current is null)
                 return change with { Placement = await cli.Api.PlanPlacementAsync(spec, ct, skipsAdmission: true) };
-            var diff = await cli.Api.CompareServiceAsync(change.Current with { Spec = spec }, skipsAdmission: true, ct);
+            var diff = await cli.Api.CompareServiceAsync(
+                change.Current with { Spec = spec }, skipsAdmission: true, ct, showsValues);
             var omitted = UnpreviewedChanges(change.Desired, changes).ToImmutableArray();
             return change with { Diff = omitted.IsEmpty ? diff : WithChanges(diff, omitted, change.Desired) };
         }

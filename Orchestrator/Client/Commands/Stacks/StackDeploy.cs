@@ -45,11 +45,12 @@ internal static class StackDeploy
         ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag,
         Flag.Switch(Prune, "Remove the stack's services and backup policies that are not in the files; with manifests, "
             + "also secrets and configs"),
-        .. StackImages.Flags(),
+        .. StackImages.Flags(), SpecChanges.ShowValuesFlag,
     ];
 
     private static Task<int> DeployAsync(Invocation cli, CancellationToken ct)
     {
+        SpecChanges.RequireDryRunForValues(cli);
         var builds = cli.IsOn(StackBuild.FlagName);
         if (builds && cli.IsOn(DryRun))
             throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {DryRun}");
@@ -113,6 +114,7 @@ internal static class StackDeploy
             var attempt = new StackDeployment([planned], cli.Out)
             {
                 BaseIndex = baseIndex, BuiltImages = images.Names, Hint = hint, Commit = commit,
+                ShowsValues = cli.IsOn(SpecChanges.ShowValues),
             };
             await attempt.ValidateAsync(isDryRun, ct);
             await ExternalVolumes.RequireAsync(planned, ct);

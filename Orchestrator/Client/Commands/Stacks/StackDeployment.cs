@@ -36,6 +36,9 @@ internal sealed class StackDeployment
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
+    /// <inheritdoc cref="DeploymentDto.ShowValues"/>
+    public bool ShowsValues { get; init; }
+
     public ComposeHint Hint { get; init; } = new();
 
     /// <summary>For the history. A task, so that Git runs during builds and validation.</summary>
@@ -46,7 +49,7 @@ internal sealed class StackDeployment
 
     private DeploymentDto EmptyDeployment => new()
     {
-        Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages,
+        Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages, ShowValues = ShowsValues,
         UploadServices = [.. StackPaths.UploadServicesOf(_namespaces[0].Changes)], // only Compose stacks have uploads
         ProjectFiles = _namespaces[0].Changes.ProjectFiles,
     };
@@ -67,7 +70,7 @@ internal sealed class StackDeployment
             return;
         }
         foreach (var ns in _namespaces)
-            ns.Changes = await ServicePreviews.CreateAsync(ns, ct);
+            ns.Changes = await ServicePreviews.CreateAsync(ns, ShowsValues, ct);
     }
 
     /// <param name="retrier">retries the submission; null submits only once</param>

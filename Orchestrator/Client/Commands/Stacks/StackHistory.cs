@@ -12,7 +12,7 @@ internal static class StackHistory
     {
         Examples = ["swarmnet stack history shop", "swarmnet stack rollback --to 3 shop"],
         NameArgument = StackNames.Kind,
-        Flags = [Flag.Format("table or json")],
+        Flags = [Flag.Format("table or json"), SpecChanges.ShowValuesFlag],
     };
 
     /// <summary>Sends a request about the history of the command's stack.</summary>
@@ -26,8 +26,8 @@ internal static class StackHistory
     }
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct) => await ListOutput.TableOrJsonAsync(
-        cli, () => ReadAsync(cli, stack => cli.Api.ListStackRevisionsAsync(stack, ct)), StackHistoryClient.ToJson,
-        Write);
+        cli, () => ReadAsync(cli, name => cli.Api.ListStackRevisionsAsync(name, cli.IsOn(SpecChanges.ShowValues), ct)),
+        StackHistoryClient.ToJson, Write);
 
     private static void Write(Invocation cli, IReadOnlyList<StackRevisionDto> revisions)
     {

@@ -7,8 +7,10 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class StackHistoryClient
 {
     public static Task<IReadOnlyList<StackRevisionDto>> ListStackRevisionsAsync(
-        this ApiClient api, string stack, CancellationToken ct) =>
-        api.GetAsync(PathOf(stack, "/revisions"), () => StackHistoryJson.Wire.IReadOnlyListStackRevisionDto, ct);
+        this ApiClient api, string stack, bool showsValues, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With(PathOf(stack, "/revisions"), ("showValues", showsValues ? "1" : null)),
+            () => StackHistoryJson.Wire.IReadOnlyListStackRevisionDto, ct);
 
     public static Task<DeploymentStatusDto> GetDeploymentAsync(
         this ApiClient api, string stack, ulong revision, CancellationToken ct) =>

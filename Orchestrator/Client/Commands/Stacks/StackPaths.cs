@@ -41,8 +41,12 @@ internal static class StackPaths
         var uploads = new PathUploads(cli, plan, deployed, mounts).Prepare(); // only reads; Apply changes the plan
         // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
         var onNodes = await SyncedPaths.FindAsync(cli, plan, deployed, mounts, [.. uploads.Rejected], ct);
+        mounts = mounts.FindAll(mount => !onNodes.Contains(mount));
         if (onNodes.Count > 0)
-            uploads = new PathUploads(cli, plan, deployed, mounts.FindAll(mount => !onNodes.Contains(mount))).Prepare();
+            uploads = new PathUploads(cli, plan, deployed, mounts).Prepare();
+        // Files that a volume would not take stay on this host.
+        if (await uploads.FindDataVolumesAsync(ct) is [_, ..] dataVolumes)
+            uploads = new PathUploads(cli, plan, deployed, mounts) { DataVolumes = dataVolumes }.Prepare();
         // A stored upload is reused if the local files differ from it only by their umask.
         return await UploadModes.ReuseAsync(cli, uploads.Apply(), uploads.Trees, ct);
     }

@@ -15,6 +15,14 @@ internal static class PathClient
         api.PostAsync(
             ApiQuery.Path("swarmnet/v1/stacks", stack, "/paths"), ApiBody.Of(table, PathJson.Wire.PathTableDto), ct);
 
+    /// <returns>null if the manager lacks the route</returns>
+    public static Task<UploadVerdictDto?> CheckUploadAsync(
+        this ApiClient api, UploadCheckDto upload, CancellationToken ct) => OptionalCall.TryAsync(
+        () => api.PostAsync(
+            $"{Collection}/check-upload", ApiBody.Of(upload, PathJson.Wire.UploadCheckDto),
+            PathJson.Wire.UploadVerdictDto, ct),
+        DockerMessages.IsUnknownRoute);
+
     /// <returns>an empty result if the caller may not mount the paths</returns>
     public static async Task<PathNodesDto> FindPathsAsync(
         this ApiClient api, IEnumerable<string> paths, CancellationToken ct)

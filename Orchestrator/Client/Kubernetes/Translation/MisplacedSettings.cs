@@ -12,7 +12,7 @@ internal static class MisplacedSettings
         if (source.Kind == "StatefulSet")
             foreach (var template in source.Spec["volumeClaimTemplates"].Items)
                 Warn(template["metadata"], isClaim: true);
-        if (source.Kind != "Ingress" && !NamespaceTranslation.WorkloadKinds.Contains(source.Kind))
+        if (source.Kind != "Ingress" && !AppliedLabels.WorkloadKinds.Contains(source.Kind))
             Warn(source.Root["metadata"], isClaim: source.Kind == "PersistentVolumeClaim");
     }
 

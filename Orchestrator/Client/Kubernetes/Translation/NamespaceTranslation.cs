@@ -1,12 +1,10 @@
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
 internal static class NamespaceTranslation
 {
-    public static readonly ImmutableArray<string> WorkloadKinds =
-        ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod", "CronJob", "Job"];
-
     public static NamespacePlan Plan(ObjectSet set, PersistentVolumes volumes)
     {
         var files = new KeyFiles(set);
@@ -57,11 +55,11 @@ internal static class NamespaceTranslation
     private static void AddWorkloads(ObjectSet set)
     {
         var owners = new Dictionary<string, KubernetesObject>(StringComparer.Ordinal);
-        foreach (var source in WorkloadKinds.SelectMany(set.All))
+        foreach (var source in AppliedLabels.WorkloadKinds.SelectMany(set.All))
         {
             // An export of a live cluster also has the ReplicaSets, Pods and Jobs that its workloads created.
             if (source.Root["metadata"]["ownerReferences"].Items
-                .Any(owner => WorkloadKinds.Contains(owner["kind"].Text ?? "")))
+                .Any(owner => AppliedLabels.WorkloadKinds.Contains(owner["kind"].Text ?? "")))
             {
                 source.Root.Skip("is not deployed, because its owner creates it");
                 continue;

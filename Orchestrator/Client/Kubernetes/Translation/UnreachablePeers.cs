@@ -14,7 +14,7 @@ internal static partial class UnreachablePeers
 
     public static void WarnAboutNamespaces(IReadOnlyList<KubernetesObject> objects)
     {
-        var withPods = objects.Where(obj => NamespaceTranslation.WorkloadKinds.Contains(obj.Kind))
+        var withPods = objects.Where(obj => AppliedLabels.WorkloadKinds.Contains(obj.Kind))
             .Select(obj => obj.Namespace).ToHashSet(StringComparer.Ordinal);
         foreach (var obj in objects)
         {

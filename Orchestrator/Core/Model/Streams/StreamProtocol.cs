@@ -57,6 +57,7 @@ public enum DialBackOutcome
 [Union(12, typeof(PluginStreamRequest))]
 [Union(13, typeof(DataPathStreamRequest))]
 [Union(14, typeof(PathStreamRequest))]
+[Union(15, typeof(UploadStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

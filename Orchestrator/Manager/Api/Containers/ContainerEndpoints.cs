@@ -5,6 +5,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Containers;
 
@@ -74,6 +75,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         var (view, engine, _) = container;
         var found = await engine.GetAsync(target, http.RequestAborted, http.Version());
         SecretRedaction.RedactInspected(found);
+        VariableValues.HideInInspected(http, found);
         await NetworkIds.ToClientAsync(view, engine, [found], http.RequestAborted);
         if (view.IsCluster)
         {

@@ -5,6 +5,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Containers;
@@ -146,6 +147,7 @@ internal sealed class ContainerRequest
             || container.Labels.GetValueOrDefault("com.docker.swarm.reschedule-policies", "")
                 .Contains("on-node-failure", StringComparison.Ordinal))
             throw ApiException.Bad("standalone containers are not rescheduled: use 'docker service create' instead");
+        VariableValues.RejectHidden("Env", container.Env, stored: []);
         if (OptionRules.Validate(Spec) is { } problem)
             throw ApiException.Bad(problem);
         SpecValidator.ValidateExpressions(Spec, stored: []);

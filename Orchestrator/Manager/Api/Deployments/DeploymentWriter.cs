@@ -11,7 +11,7 @@ internal sealed class DeploymentWriter(ApiContext api, ManagerContext manager, D
     private readonly List<StagedRequest> _requests =
     [
         .. (deployment.Requests ?? [])
-            .Select(dto => new StagedRequest(api, manager.Caller.In(dto.Namespace), dto, deployment.Placement)),
+            .Select(dto => new StagedRequest(api, manager.Caller.In(dto.Namespace), dto, deployment)),
     ];
 
     private IEnumerable<string> StackNamespaces => _requests

@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Deployments;
 /// private copy of the state, and the changes of the whole batch are later committed as one transaction. A request's
 /// action names its route by verb and object kind, such as <c>update secret</c>.</summary>
 /// <param name="caller">in the request's namespace</param>
-internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentRequestDto request, bool withPlacement)
+internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentRequestDto request, DeploymentDto batch)
 {
     private DeploymentResultDto _result = new(); // of the latest run
     private ServiceSpecDto? _service;
@@ -66,7 +66,8 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
     {
         if (request.Action == DeploymentRoutes.UpdateService && before.In(Namespace).ServiceNamed(Name) is { } old
             && after.Service(old.Id) is { } next)
-            _result.Change = RevisionMapper.ToDto(after, old, next, warnings: null);
+            _result.Change = RevisionMapper.ToDto(
+                after, old, next, warnings: null, batch.ShowValues && VariableValues.AreVisible(caller, Namespace));
         // The removal may have run before the updates that drop the references to its service.
         if (request.Action == DeploymentRoutes.RemoveService && _result.Warnings is [_, ..]
             && before.In(Namespace).ServiceNamed(Name) is not null)
@@ -90,6 +91,8 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
         // No URL has an empty name. For a backup policy, it would select the cluster's own.
         if (Name.Length == 0 && Route.Line.Contains("{name}", StringComparison.Ordinal))
             throw ApiException.Bad($"Name is required to {request.Action}");
+        if (batch.ShowValues && request.Action == DeploymentRoutes.UpdateService)
+            VariableValues.RequireVisible(caller);
         if (WritesService)
             _service ??= RequestBody.ParseEmbedded(request.Body, WireJson.Default.ServiceSpecDto);
         var call = new StagedCall(manager, request, ct) { Api = api, WrittenService = _service };
@@ -97,7 +100,7 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
         if (request.Action == DeploymentRoutes.UpdateService
             && DeploymentRoutes.Compare(call).Changes.Count == 0 && !request.Force)
             return new() { Skipped = true };
-        if (request.Action == DeploymentRoutes.CreateService && withPlacement)
+        if (request.Action == DeploymentRoutes.CreateService && batch.Placement)
         {
             Require(DeploymentRoutes.Find(DeploymentRoutes.PlaceService));
             call.Result.Placement = await DeploymentRoutes.PlaceAsync(call);

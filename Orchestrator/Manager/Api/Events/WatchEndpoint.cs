@@ -32,7 +32,8 @@ internal sealed class WatchEndpoint(ApiContext context)
         using var timer = new PeriodicTimer(Interval, manager.Time);
         var (state, raft) = (manager.State, manager.Group.Status);
         await SendAsync(
-            http, WatchMapper.Snapshot(state, Mapper(state, raft), manager.Time.GetUtcNow()), manager.Time);
+            http, WatchMapper.Snapshot(state, Mapper(state, raft), manager.Caller, manager.Time.GetUtcNow()),
+            manager.Time);
         var idleTicks = 0;
         while (await timer.WaitForNextTickAsync(ct))
         {
@@ -51,8 +52,9 @@ internal sealed class WatchEndpoint(ApiContext context)
                 .. (change.Keys ?? StateDifference.Between(state.AllNamespaces, latest.AllNamespaces))
                     .Where(key => IsVisibleIn(state, key) || IsVisibleIn(latest, key)),
             ];
-            await SendAsync(http, WatchMapper.Between(
-                state, latest, keys, Mapper(latest, nextRaft), raftChanged, manager.Time.GetUtcNow()), manager.Time);
+            var message = WatchMapper.Between(
+                state, latest, keys, Mapper(latest, nextRaft), raftChanged, manager.Caller, manager.Time.GetUtcNow());
+            await SendAsync(http, message, manager.Time);
             (state, raft, idleTicks) = (latest, nextRaft, 0);
         }
     }

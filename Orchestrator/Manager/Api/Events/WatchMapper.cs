@@ -1,3 +1,4 @@
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Nodes;
@@ -10,12 +11,12 @@ namespace Orchestrator.Manager.Api.Events;
 /// <summary>Builds watch messages: a full snapshot, then the difference for each later state. Pure.</summary>
 internal static class WatchMapper
 {
-    public static WatchDto Snapshot(StateSnapshot state, NodeMapper nodes, DateTimeOffset now) => new()
+    public static WatchDto Snapshot(StateSnapshot state, NodeMapper nodes, Caller caller, DateTimeOffset now) => new()
     {
         Index = state.Index,
         Whole = true,
         Nodes = [.. state.Nodes.Values.Select(nodes.ToDto)],
-        Services = [.. state.Services.Values.Select(service => Service(state, service, now))],
+        Services = [.. state.Services.Values.Select(service => Service(state, service, caller, now))],
         Tasks = [.. Rows(state, state.Tasks.Values)],
         Reserved = [.. state.Nodes.Values.Select(node => Reserved(state, node.Id))],
     };
@@ -24,7 +25,7 @@ internal static class WatchMapper
     /// <param name="allNodes">sends every node, because manager status can change while no node record does</param>
     public static WatchDto Between(
         StateSnapshot before, StateSnapshot state, IReadOnlyCollection<ChangedKey> keys, NodeMapper nodes,
-        bool allNodes, DateTimeOffset now)
+        bool allNodes, Caller caller, DateTimeOffset now)
     {
         ServiceTask[] tasks = [.. Found(keys, Table.Tasks, state.Tasks.GetValueOrDefault)];
         Node[] changed = [.. Found(keys, Table.Nodes, state.Nodes.GetValueOrDefault)];
@@ -42,7 +43,7 @@ internal static class WatchMapper
         {
             Index = state.Index,
             Nodes = Wire.ListOrNull([.. allNodes ? state.Nodes.Values : changed], nodes.ToDto),
-            Services = Wire.ListOrNull([.. services], service => Service(state, service, now)),
+            Services = Wire.ListOrNull([.. services], service => Service(state, service, caller, now)),
             Tasks = Wire.OrNull([.. Rows(state, tasks.UnionBy(primaries, task => task.Id))]),
             Reserved = Wire.ListOrNull(
                 [.. state.Nodes.Values.Where(node => state.AllocatedOn(node.Id) != before.AllocatedOn(node.Id))],
@@ -73,9 +74,9 @@ internal static class WatchMapper
         _ => null,
     };
 
-    private static ServiceDto Service(StateSnapshot state, Service service, DateTimeOffset now)
+    private static ServiceDto Service(StateSnapshot state, Service service, Caller caller, DateTimeOffset now)
     {
-        var dto = ServiceMapper.ToDto(state, service, now);
+        var dto = ServiceMapper.ToDto(state, service, caller, now);
         dto.ServiceStatus = ServiceMapper.Status(state, service);
         dto.Rollout = DeploymentMapper.RolloutOf(state, service, now);
         dto.TemplateRevision = service.TemplateRevision;

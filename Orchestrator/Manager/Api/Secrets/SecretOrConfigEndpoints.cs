@@ -34,7 +34,7 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
         var filters = ListFilters.Of(http, "id", "name", "names", "label");
         var files = kind.All(state)
             .Where(file => !file.IsReplaced && IsNamed(file, filters) && filters.Labels("label", file.Labels))
-            .Select(SecretOrConfigMapper.ToDto);
+            .Select(file => SecretOrConfigMapper.ToDto(file, Caller.Of(http)));
         return Respond.JsonAsync(http, [.. files], WireJson.Default.IReadOnlyListTaskFileDto);
     }
 
@@ -48,7 +48,7 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
     private Task InspectAsync(HttpContext http)
     {
         var file = kind.Find(context.RequireManager(http).State, http.RouteText("id"));
-        return Respond.JsonAsync(http, SecretOrConfigMapper.ToDto(file), WireJson.Default.TaskFileDto);
+        return Respond.JsonAsync(http, SecretOrConfigMapper.ToDto(file, Caller.Of(http)), WireJson.Default.TaskFileDto);
     }
 
     private async Task CreateAsync(HttpContext http)

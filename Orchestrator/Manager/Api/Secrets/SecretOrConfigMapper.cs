@@ -1,6 +1,8 @@
 using Orchestrator.Control.Secrets;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Stacks;
 
@@ -26,7 +28,7 @@ internal static class SecretOrConfigMapper
         };
     }
 
-    public static TaskFileDto ToDto(SecretOrConfig file) => new()
+    public static TaskFileDto ToDto(SecretOrConfig file, Caller caller) => new()
     {
         Id = file.Id.Value,
         Version = new() { Index = file.Meta.Version },
@@ -36,7 +38,7 @@ internal static class SecretOrConfigMapper
         {
             Name = file.Name,
             Labels = file.Labels,
-            Data = (file as Config)?.Data,
+            Data = file is Config config && VariableValues.HidesData(caller, config) ? null : (file as Config)?.Data,
             Driver = file.Driver is { } driver ? TaskTemplateMapper.Driver(driver) : null,
             Templating = file.IsTemplate ? new() { Name = GoTemplating } : null,
         },

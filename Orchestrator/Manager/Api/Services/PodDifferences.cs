@@ -7,14 +7,15 @@ internal static class PodDifferences
 {
     private const string Field = "TaskTemplate.Pod.Containers";
 
-    public static IEnumerable<SpecChangeDto> Between(StateSnapshot state, TaskTemplate before, TaskTemplate after)
+    public static IEnumerable<SpecChangeDto> Between(
+        StateSnapshot state, TaskTemplate before, TaskTemplate after, bool showsValues)
     {
         if (Order(before) != Order(after))
             yield return new SpecChangeDto { Field = Field, Before = Order(before), After = Order(after) };
         foreach (var podContainer in after.PodContainers())
         {
             var old = before.PodContainer(podContainer.Name);
-            foreach (var change in SpecDifferences.Between(state, AsSpec(old), AsSpec(podContainer)))
+            foreach (var change in SpecDifferences.Between(state, AsSpec(old), AsSpec(podContainer), showsValues))
             {
                 var field = change.Field.StartsWith("Labels.", StringComparison.Ordinal)
                     ? $"Options{change.Field["Labels".Length..]}"

@@ -31,19 +31,23 @@ internal sealed class RevisionEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
-        var revisions = RevisionMapper.ToDto(state, service);
+        var revisions = RevisionMapper.ToDto(state, service, VariableValues.AreRequested(http));
         if (http.Number("spec", "revision") is { } number && state.Revision(service.Id, number) is { } found)
-            revisions.Single(dto => dto.Number == number).Spec = ServiceSpecMapper.ToDto(found.Spec);
+            revisions.Single(dto => dto.Number == number).Spec =
+                ServiceSpecMapper.ToDto(VariableValues.ShownTo(Caller.Of(http), found.Spec));
         return Respond.JsonAsync(http, revisions, WireJson.Default.IReadOnlyListRevisionDto);
     }
 
     private async Task PlanAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        var showsValues = VariableValues.AreRequested(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var comparison = new ServiceOperations(manager)
+        if (!VariableValues.AreVisible(manager.Caller, manager.Namespace))
+            VariableValues.Restore(
+                body.TaskTemplate, Lookups.Service(manager.State, http.RouteText("id")).Spec.Template);
+        var (spec, after, old, next) = new ServiceOperations(manager)
             .Compare(http.RouteText("id"), body, http.Flag("deploy"));
-        var (spec, _, old, next) = comparison;
         var broken = ReferenceEquals(next, old)
             ? []
             : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);
@@ -56,7 +60,8 @@ internal sealed class RevisionEndpoints(ApiContext context)
             .. BrokenReferenceWarnings.Of(manager.Caller, broken),
             .. RolloutWarnings.Of(manager.State, next),
         ]);
-        await Respond.JsonAsync(http, comparison.ToDto(warnings), WireJson.Default.ServiceChangeDto);
+        var dto = RevisionMapper.ToDto(after, old, next, warnings, showsValues);
+        await Respond.JsonAsync(http, dto, WireJson.Default.ServiceChangeDto);
     }
 
     private async Task RollBackAsync(HttpContext http)

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class RevisionMapper
 {
     /// <summary>Oldest first.</summary>
-    public static IReadOnlyList<RevisionDto> ToDto(StateSnapshot state, Service service)
+    public static IReadOnlyList<RevisionDto> ToDto(StateSnapshot state, Service service, bool showsValues)
     {
         var all = state.RevisionsOf(service.Id).ToArray();
         var running = state.TasksOf(service.Id).Values.Where(task => task.Status.State == TaskState.Running)
@@ -21,7 +21,7 @@ internal static class RevisionMapper
                 MadeBy = Wire.OrNull(revision.Author),
                 Image = revision.Spec.Template.Container.Image,
                 Running = RunningTasks(revision.Number),
-                Changes = index == 0 ? null : Differences(state, all[index - 1], revision),
+                Changes = index == 0 ? null : Differences(state, all[index - 1], revision, showsValues),
             }),
         ];
 
@@ -36,7 +36,7 @@ internal static class RevisionMapper
 
     /// <param name="state">contains <paramref name="next"/> and the unchanged tasks</param>
     public static ServiceChangeDto ToDto(
-        StateSnapshot state, Service old, Service next, IReadOnlyList<string>? warnings)
+        StateSnapshot state, Service old, Service next, IReadOnlyList<string>? warnings, bool showsValues = false)
     {
         var upToDate = new UpToDate(state, next);
         var tasks = state.ActiveTasksOf(old.Id).Where(task => !task.Status.State.IsTerminal()).ToArray();
@@ -44,7 +44,8 @@ internal static class RevisionMapper
         {
             Changes = ReferenceEquals(old.Spec, next.Spec)
                 ? []
-                : Differences(state, state.Revision(old.Id, old.Revision)!, state.Revision(next.Id, next.Revision)!),
+                : Differences(
+                    state, state.Revision(old.Id, old.Revision)!, state.Revision(next.Id, next.Revision)!, showsValues),
             Defaults = DefaultsMapper.Of(state, next),
             Tasks = tasks.Length,
             Replaced = next.Spec.Mode.IsJob ? 0 : tasks.Count(task => !upToDate.Includes(task)),
@@ -55,7 +56,8 @@ internal static class RevisionMapper
 
     /// <summary>Stating the usual grace period is a change if another default has applied.</summary>
     private static IReadOnlyList<SpecChangeDto> Differences(
-        StateSnapshot state, ServiceRevision before, ServiceRevision after) => SpecDifferences.Between(
-        state, SpecDefaults.WithStopGrace(before.Spec, RevisionDefaults.Of(before)),
-        SpecDefaults.WithStopGrace(after.Spec, RevisionDefaults.Of(after)));
+        StateSnapshot state, ServiceRevision before, ServiceRevision after, bool showsValues) =>
+        SpecDifferences.Between(
+            state, SpecDefaults.WithStopGrace(before.Spec, RevisionDefaults.Of(before)),
+            SpecDefaults.WithStopGrace(after.Spec, RevisionDefaults.Of(after)), showsValues);
 }

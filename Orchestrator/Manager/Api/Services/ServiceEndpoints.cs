@@ -30,7 +30,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         foreach (var service in Filter(state, http))
         {
             var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
-            var dto = ServiceMapper.ToDto(state, service, now, filled);
+            var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
             dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
             list.Add(dto);
@@ -75,7 +75,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var service = Lookups.Service(state, http.RouteText("id"));
         var withDefaults = http.Flag("insertDefaults");
         var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
-        var dto = ServiceMapper.ToDto(state, service, now, filled);
+        var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
         dto.Defaults = withDefaults ? DefaultsMapper.Of(state, service) : null;
         dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
         return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Services;
+using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Networks;
@@ -13,14 +14,16 @@ internal static class ServiceMapper
 {
     /// <param name="filled">the spec with defaults, to show instead of the stored one</param>
     public static ServiceDto ToDto(
-        StateSnapshot state, Service service, DateTimeOffset now, ServiceSpec? filled = null) => new()
+        StateSnapshot state, Service service, Caller caller, DateTimeOffset now, ServiceSpec? filled = null) => new()
     {
         Id = service.Id.Value,
         Version = new() { Index = service.Meta.Version },
         CreatedAt = service.Meta.CreatedAt,
         UpdatedAt = service.Meta.UpdatedAt,
-        Spec = ServiceSpecMapper.ToDto(filled ?? state.ScaledSpecOf(service)),
-        PreviousSpec = Revisions.PreviousSpec(state, service) is { } before ? ServiceSpecMapper.ToDto(before) : null,
+        Spec = ServiceSpecMapper.ToDto(VariableValues.ShownTo(caller, filled ?? state.ScaledSpecOf(service))),
+        PreviousSpec = Revisions.PreviousSpec(state, service) is { } before
+            ? ServiceSpecMapper.ToDto(VariableValues.ShownTo(caller, before))
+            : null,
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,

@@ -10,6 +10,8 @@ namespace Orchestrator.Manager.Api.Services;
 /// <summary>Compares two specs, using API field names. An explicit default equals an omitted value.</summary>
 internal static class SpecDifferences
 {
+    private const string Variables = "TaskTemplate.ContainerSpec.Env";
+
     /// <summary>Lists that are compared as a whole, not item by item.</summary>
     private static readonly string[] Commands =
     [
@@ -17,15 +19,17 @@ internal static class SpecDifferences
         "TaskTemplate.ContainerSpec.Healthcheck.Test",
     ];
 
-    public static IReadOnlyList<SpecChangeDto> Between(StateSnapshot state, ServiceSpec before, ServiceSpec after)
+    /// <param name="showsValues">otherwise a changed variable is only named</param>
+    public static IReadOnlyList<SpecChangeDto> Between(
+        StateSnapshot state, ServiceSpec before, ServiceSpec after, bool showsValues = false)
     {
         List<SpecChangeDto> changes =
         [
             .. FileDifferences.Between(state, before, after),
-            .. PodDifferences.Between(state, before.Template, after.Template),
+            .. PodDifferences.Between(state, before.Template, after.Template, showsValues),
         ];
         if (!Canonical.Same(before, after))
-            Compare("", TreeOf(before), TreeOf(after), changes);
+            Compare("", TreeOf(before), TreeOf(after), showsValues, changes);
         return [.. changes.OrderBy(change => change.Field, StringComparer.Ordinal)];
     }
 
@@ -43,33 +47,39 @@ internal static class SpecDifferences
         return tree;
     }
 
-    private static void Compare(string field, JsonNode? before, JsonNode? after, List<SpecChangeDto> changes)
+    private static void Compare(
+        string field, JsonNode? before, JsonNode? after, bool showsValues, List<SpecChangeDto> changes)
     {
         if (JsonNode.DeepEquals(before, after))
             return;
         if ((before ?? after) is JsonObject && (after ?? before) is JsonObject)
             foreach (var name in Names(before).Union(Names(after)))
-                Compare(field.Length == 0 ? name : $"{field}.{name}", before?[name], after?[name], changes);
+                Compare(
+                    field.Length == 0 ? name : $"{field}.{name}", before?[name], after?[name], showsValues, changes);
         else if ((before ?? after) is JsonArray && (after ?? before) is JsonArray)
-            CompareLists(field, Items(before), Items(after), changes);
+            CompareLists(field, Items(before), Items(after), showsValues, changes);
         else
             changes.Add(new SpecChangeDto { Field = field, Before = Text(before), After = Text(after) });
     }
 
-    private static void CompareLists(string field, string[] before, string[] after, List<SpecChangeDto> changes)
+    private static void CompareLists(
+        string field, string[] before, string[] after, bool showsValues, List<SpecChangeDto> changes)
     {
         string[] removed = [.. before.Except(after)];
         string[] added = [.. after.Except(before)];
         if (Commands.Contains(field) || (removed.Length == 0 && added.Length == 0))
             changes.Add(new SpecChangeDto
             {
-                Field = field, Before = string.Join(' ', before), After = string.Join(' ', after),
+                Field = field, Before = string.Join(' ', before.Select(Shown)),
+                After = string.Join(' ', after.Select(Shown)),
             });
         else
         {
-            changes.AddRange(removed.Select(item => new SpecChangeDto { Field = field, Before = item }));
-            changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = item }));
+            changes.AddRange(removed.Select(item => new SpecChangeDto { Field = field, Before = Shown(item) }));
+            changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = Shown(item) }));
         }
+
+        string Shown(string item) => field == Variables && !showsValues ? VariableValues.Hide(item) : item;
     }
 
     private static IEnumerable<string> Names(JsonNode? node) =>

@@ -8,6 +8,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -38,7 +39,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = ResolveStack(http);
         var state = WithSyncedHistory(manager, stack);
         return Respond.JsonAsync(
-            http, StackRevisionMapper.ToDto(state, HistoryOf(state, stack)),
+            http, StackRevisionMapper.ToDto(state, HistoryOf(state, stack), VariableValues.AreRequested(http)),
             StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
     }
 

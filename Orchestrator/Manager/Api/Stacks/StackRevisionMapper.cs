@@ -10,7 +10,8 @@ namespace Orchestrator.Manager.Api.Stacks;
 internal static class StackRevisionMapper
 {
     /// <summary>Oldest first.</summary>
-    public static IReadOnlyList<StackRevisionDto> ToDto(StateSnapshot state, StackRevisions history) =>
+    public static IReadOnlyList<StackRevisionDto> ToDto(
+        StateSnapshot state, StackRevisions history, bool showsValues) =>
     [
         .. history.All.Select((revision, index) => new StackRevisionDto
         {
@@ -27,7 +28,8 @@ internal static class StackRevisionMapper
             // An unfinished revision has recorded no objects yet, so the stack's current objects stand in for them.
             Changes = Between(
                 state, index == 0 ? new() { Stack = revision.Stack } : history.All[index - 1],
-                revision.IsUnfinished ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision),
+                revision.IsUnfinished ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision,
+                showsValues),
         }),
     ];
 
@@ -35,7 +37,8 @@ internal static class StackRevisionMapper
     public static StackRollbackDto WithFields(StackRollbackDto plan, StateSnapshot state, StackRevision target)
     {
         var present = new StackObjects(state, target.Stack).RecordIn(new() { Stack = target.Stack });
-        var fields = Between(state, present, target).ToDictionary(item => (item.Kind, item.Name), item => item.Fields);
+        var fields = Between(state, present, target, showsValues: false)
+            .ToDictionary(item => (item.Kind, item.Name), item => item.Fields);
         var changes = plan.Changes.Select(
             change => change with { Fields = fields.GetValueOrDefault((change.Kind, change.Name)) });
         return plan with { Changes = [.. changes] };
@@ -60,12 +63,13 @@ internal static class StackRevisionMapper
         _ => "deployed",
     };
 
-    private static IReadOnlyList<StackChangeDto> Between(StateSnapshot state, StackRevision before, StackRevision after)
+    private static IReadOnlyList<StackChangeDto> Between(
+        StateSnapshot state, StackRevision before, StackRevision after, bool showsValues)
     {
         return
         [
             .. Compare(StackChangeDto.Service, item => item.Services.Select(service => service.Spec), spec => spec.Name,
-                (old, next) => OfService(state, old, next)),
+                (old, next) => OfService(state, old, next, showsValues)),
             .. Compare(StackChangeDto.ServiceName, item => item.ServiceNames, name => name.Name, WithoutDetails),
             .. Compare(StackChangeDto.Secret, item => Files(item, isSecret: true), file => file.Name, OfFile),
             .. Compare(StackChangeDto.Config, item => Files(item, isSecret: false), file => file.Name, OfFile),
@@ -92,13 +96,15 @@ internal static class StackRevisionMapper
         }
     }
 
-    private static IReadOnlyList<SpecChangeDto>? OfService(StateSnapshot state, ServiceSpec? old, ServiceSpec next)
+    private static IReadOnlyList<SpecChangeDto>? OfService(
+        StateSnapshot state, ServiceSpec? old, ServiceSpec next, bool showsValues)
     {
         if (old is null)
             return [new() { Field = "TaskTemplate.ContainerSpec.Image", After = next.Template.Container.Image }];
-        return StackObjects.AreSame(old, next)
-            ? null
-            : [.. SpecDifferences.Between(state, old, next).Where(item => item.Field != $"Labels.{StackLabels.Image}")];
+        if (StackObjects.AreSame(old, next))
+            return null;
+        var fields = SpecDifferences.Between(state, old, next, showsValues);
+        return [.. fields.Where(item => item.Field != $"Labels.{StackLabels.Image}")];
     }
 
     private static SpecChangeDto[]? OfFile(RecordedFile? old, RecordedFile next) => old is not null && old.Id != next.Id

@@ -22,7 +22,7 @@ internal sealed class TaskEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var state = ListsAllNamespaces(http, manager.Caller) ? manager.State.AllNamespaces : manager.State;
-        var mapper = new TaskMapper(state);
+        var mapper = new TaskMapper(state) { Caller = manager.Caller };
         var drains = ListFilters.Unchecked(http)["node"].Count == 0
             ? null
             : new DrainProgress(new(state.AllNamespaces, manager.Time.GetUtcNow(), manager.Ids), mapper.Problem);
@@ -54,7 +54,8 @@ internal sealed class TaskEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var task = Lookups.Task(state, http.RouteText("id"));
-        return Respond.JsonAsync(http, new TaskMapper(state).ToDto(task), WireJson.Default.TaskDto);
+        var mapper = new TaskMapper(state) { Caller = Caller.Of(http) };
+        return Respond.JsonAsync(http, mapper.ToDto(task), WireJson.Default.TaskDto);
     }
 
     private Task ReplaceAsync(HttpContext http) => TaskWrites.ReplaceAsync(

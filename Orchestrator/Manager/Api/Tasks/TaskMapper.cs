@@ -4,6 +4,7 @@ using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.StoredData;
@@ -23,6 +24,9 @@ internal sealed class TaskMapper(StateSnapshot state)
     private readonly Dictionary<ServiceId, WriterGate> _writers = []; // finds earlier tasks that write the same mount
     private readonly Dictionary<ServiceId, TaskId?> _primaries = [];
     private readonly BlockedStops _blocked = new(state);
+
+    /// <summary>Decides whether the specs have the values of their variables.</summary>
+    public Caller Caller { get; init; } = Caller.Anonymous;
 
     public TaskDto ToDto(ServiceTask task) => new()
     {
@@ -211,5 +215,6 @@ internal sealed class TaskMapper(StateSnapshot state)
         _networks.GetOrAdd(network.Id, _ => NetworkMapper.WriteStored(network));
 
     private TaskSpecDto Template(ServiceTask task) => _templates.GetOrAdd(
-        (task.ServiceId, task.Revision), _ => TaskTemplateMapper.ToDto(state.SpecOf(task).Template));
+        (task.ServiceId, task.Revision),
+        _ => TaskTemplateMapper.ToDto(VariableValues.ShownTo(Caller, state.SpecOf(task)).Template));
 }

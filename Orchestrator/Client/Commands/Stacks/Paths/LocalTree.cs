@@ -29,6 +29,9 @@ internal sealed class LocalTree
 
     public bool IsEmpty => !HasFiles && _entries.Count <= 1;
 
+    /// <summary>False if there are only folders and empty files.</summary>
+    public bool HasContent => _bytes > 0;
+
     public bool HasOnlyText => Problem is null && _bytes > 0
         && _entries.Values.All(entry => entry.Kind != BundleKind.Link && !entry.Content.Contains((byte)0));
 
@@ -60,6 +63,9 @@ internal sealed class LocalTree
         tree._entries.TryAdd("", new BundleEntry("", BundleKind.Folder, FolderMode, []));
         return tree;
     }
+
+    public List<string> NamesOf(BundleKind kind) =>
+        [.. _entries.Values.Where(entry => entry.Kind == kind).Select(entry => entry.Name)];
 
     public bool HasFile(string name) => _entries.GetValueOrDefault(name)?.Kind == BundleKind.Regular;
 

@@ -1,4 +1,6 @@
+using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
@@ -13,6 +15,9 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     private readonly Dictionary<PathStorage, PlannedFile> _secrets = [];
     private readonly PathMessages _messages = new();
 
+    /// <summary>The volumes that would not take the local files, from <see cref="FindDataVolumesAsync"/>.</summary>
+    public IReadOnlyList<string> DataVolumes { get; init; } = [];
+
     /// <summary>The paths that are too large or unreadable, for which <see cref="Apply"/> throws.</summary>
     public IEnumerable<PathStorage> Rejected => _messages.Rejections.Select(item => item.Storage);
 
@@ -25,9 +30,31 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     {
         _layout.Plan(_messages.Warnings);
         foreach (var group in _layout.Mounts.GroupBy(mount => mount.Storage))
-            if (new UploadPlanner(group.Key, [.. group], _layout, deployed, _messages).Plan() is { } secret)
+        {
+            var planner = new UploadPlanner(group.Key, [.. group], _layout, deployed, _messages);
+            if (planner.Plan(hasOnlyData: DataVolumes.Any(name => name == group.Key.Volume)) is { } secret)
                 _secrets[group.Key] = secret;
+        }
         return this;
+    }
+
+    /// <summary>Finds the volumes that would not take their planned uploads. Sends only the files' names.</summary>
+    public async Task<List<string>> FindDataVolumesAsync(CancellationToken ct)
+    {
+        List<string> found = [];
+        foreach (var (storage, secret) in _secrets)
+        {
+            if (storage is not { Volume: { } volume, Tree: { HasContent: true } tree } || secret.Request is null)
+                continue;
+            var upload = new UploadCheckDto
+            {
+                Volume = volume, Secret = secret.Name, Folders = tree.NamesOf(BundleKind.Folder),
+                Files = storage.IsFile ? [Path.GetFileName(storage.ProjectPath)] : tree.NamesOf(BundleKind.Regular),
+            };
+            if (await cli.Api.CheckUploadAsync(upload, ct) is { HasOnlyData: true })
+                found.Add(volume);
+        }
+        return found;
     }
 
     /// <exception cref="CliException">a path cannot be uploaded</exception>

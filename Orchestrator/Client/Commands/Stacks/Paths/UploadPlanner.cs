@@ -30,12 +30,13 @@ internal sealed class UploadPlanner(
     /// <summary>Empty subfolders are uploaded at first, but do not replace an earlier upload.</summary>
     private bool HasContentForVolume => _wasUploaded ? _tree.HasFiles : !_tree.IsEmpty;
 
+    /// <param name="hasOnlyData">the volume's node has reported that it would not take the files</param>
     /// <returns>a secret with the local files, a reference to the deployed secret, or null for no secret</returns>
-    public PlannedFile? Plan()
+    public PlannedFile? Plan(bool hasOnlyData)
     {
         if (storage.Volume is null)
             return PlanReadOnlyUpload();
-        return deployed.HasVolume(storage.Volume) ? PlanExistingVolume() : PlanNewVolume();
+        return hasOnlyData || deployed.HasVolume(storage.Volume) ? PlanExistingVolume(hasOnlyData) : PlanNewVolume();
     }
 
     private PlannedFile? PlanReadOnlyUpload()
@@ -72,16 +73,16 @@ internal sealed class UploadPlanner(
         return TryUpload(_secretName) ?? Reject();
     }
 
-    private PlannedFile? PlanExistingVolume()
+    private PlannedFile? PlanExistingVolume(bool hasOnlyData)
     {
         messages.Notes.Add((KnownPaths, $"{_path} -> volume {storage.Volume}"));
         if (!HasContentForVolume)
             return EarlierUpload;
-        var startedWithoutFiles = !_wasUploaded && deployed.MountsUploadOrVolume(storage.ProjectPath);
+        var startedWithoutFiles = hasOnlyData || (!_wasUploaded && deployed.MountsUploadOrVolume(storage.ProjectPath));
         if (startedWithoutFiles)
         {
             ReportStartWithoutFiles();
-            return null;
+            return EarlierUpload;
         }
         if (TryUpload(_secretName) is { } upload)
             return upload;

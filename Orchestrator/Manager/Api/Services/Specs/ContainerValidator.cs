@@ -19,6 +19,7 @@ internal static class ContainerValidator
         TextChecks.NoNul("ContainerSpec.Command", spec.Command);
         TextChecks.NoNul("ContainerSpec.Args", spec.Args);
         Environment(spec.Env);
+        VariableValues.RejectHidden("ContainerSpec.Env", spec.Env, before?.Env ?? []);
         Process(spec);
         Host(spec);
         foreach (var name in spec.CapabilityAdd.AddRange(spec.CapabilityDrop))
@@ -58,7 +59,7 @@ internal static class ContainerValidator
         foreach (var entry in entries)
         {
             if (entry.Length == 0 || entry[0] == '=')
-                throw ApiException.Bad($"ContainerSpec.Env: '{entry}' has no name; expected NAME=value");
+                throw ApiException.Bad("ContainerSpec.Env: an entry has no name; expected NAME=value");
             TextChecks.NoNul("ContainerSpec.Env", entry);
             bytes += Encoding.UTF8.GetByteCount(entry);
         }

@@ -28,6 +28,7 @@ internal sealed class PathEndpoints(ApiContext context)
         routes.MapPost("/swarmnet/v1/paths/reset", ResetAsync).Requires(Verb.Update, "volume");
         routes.MapGet("/swarmnet/v1/nodes/{id}/paths", ListForNodeAsync).Requires(Verb.Update, "node");
         new PathTableEndpoints(context).Map(routes);
+        new UploadCheckEndpoint(context).Map(routes);
     }
 
     private Task ListAsync(HttpContext http)
