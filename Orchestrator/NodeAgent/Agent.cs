@@ -76,6 +76,9 @@ public sealed partial class Agent : IDisposable
             CloneCheck = _status.CloneCheck,
         };
         _runtimeCalls.Populator.Tasks = runners.Records;
+        if (context.Sockets is { } sockets)
+            sockets.Listeners.Refused = (path, request) =>
+                runners.All().FirstOrDefault(runner => sockets.PathOf(runner.TaskId) == path)?.RecordRefusal(request);
 
         _volumes = new VolumeAgent(context, _engineMonitor);
         _meter = new TaskMeter(context, runners);

@@ -213,6 +213,43 @@ internal sealed class TaskSocketLabTests
             Assert.That((await api.PostAsync(path, new JsonObject())).Status, Is.EqualTo(403), path);
     }
 
+    /// <summary>The requests of nginx-proxy, from a task that also has a monitor's mounts.</summary>
+    [Test]
+    public async Task A_read_only_mount_shows_variables_and_its_first_refusal_opens_a_problem()
+    {
+        const string Stack = """
+            services:
+              proxy:
+                image: busybox:local
+                command: sleep 3600
+                runtime: io.containerd.runc.v2
+                environment: [VIRTUAL_HOST=app.test]
+                volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "/var/run:/host/run:ro", "/sys:/host/sys:ro"]
+                deploy: {placement: {constraints: [node.role == worker]}, labels: [LABEL]}
+            """;
+        await DeployAsync("gen", Stack.Replace("LABEL", "", StringComparison.Ordinal));
+        var (task, socket) = await SocketOfAsync("gen_proxy", 2);
+        using var api = socket;
+        foreach (var path in new[] { "/version", "/info", "/networks", "/containers/json", "/system/df" })
+            Assert.That((await api.GetAsync(path)).Status, Is.EqualTo(200), path);
+        var container = await api.ReadAsync($"/containers/{task.ContainerId}/json");
+        Assert.That(container["Config"]!["Env"]!.ToJsonString(), Does.Contain("VIRTUAL_HOST=app.test"));
+        Assert.That((string?)container["HostConfig"]!["Runtime"], Is.EqualTo("io.containerd.runc.v2"));
+        Assert.That(await ProblemsAsync(), Does.Not.Contain("socket/"));
+
+        Assert.That((await api.PostAsync($"/containers/{task.ContainerId}/kill", new JsonObject())).Status, Is.EqualTo(403));
+        Assert.That(await Eventually.Get("the problem", ProblemsAsync, text => text.Contains("socket/gen_proxy", StringComparison.Ordinal)),
+            Does.Contain("swarmnet.docker-socket=cluster"));
+
+        await DeployAsync("gen", Stack.Replace("LABEL", "swarmnet.docker-socket=cluster", StringComparison.Ordinal));
+        await Eventually.Get("a new task", () => TaskOnAsync("gen_proxy", 2), next => next.Id != task.Id);
+        using var full = (await SocketOfAsync("gen_proxy", 2)).Socket;
+        Assert.That((await full.PostAsync("/volumes/create", new JsonObject { ["Name"] = "made" })).Status, Is.EqualTo(201));
+        Assert.That(await ProblemsAsync(), Does.Not.Contain("socket/"));
+
+        async Task<string> ProblemsAsync() => (await _cluster.Api.ReadAsync("/swarmnet/v1/problems")).ToJsonString();
+    }
+
     [Test]
     public async Task Mounts_of_the_engines_socket_and_of_swarmnets_own_survive_a_graceful_restart()
     {

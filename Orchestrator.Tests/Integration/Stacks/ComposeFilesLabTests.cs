@@ -76,7 +76,7 @@ internal sealed class ComposeFilesLabTests
         _ when line.Contains("exit status: should be 1, is 0", StringComparison.Ordinal) =>
             !MeantDifferences.IsRefused(name, byDocker: true),
         _ when line.Contains("exit status: should be 0, is", StringComparison.Ordinal) =>
-            MeantDifferences.IsRefused(name, byDocker: false),
+            MeantDifferences.IsRefused(name, byDocker: false) || MeantDifferences.IsRefusedByManagers(name),
         // As in Docker Compose, the engine creates a folder that no node has. Only a cluster can report that.
         _ when name == "pihole-dotenv" && line.Contains("CreateMountpoint", StringComparison.Ordinal) => true,
         _ => MeantDifferences.Has(name, line),

@@ -6,6 +6,7 @@ internal static class MeantDifferences
     private const string Env = "ContainerSpec > Env[";
     private const string Mounts = "ContainerSpec > Mounts: ";
     private const string SecurityContext = "the security context is applied, where Docker ignores it";
+    private const string Unapplied = "Labels > swarmnet.unapplied";
     private const string DotEnv = "the .env beside the file is read";
 
     private static readonly MeantDifference[] All =
@@ -22,6 +23,8 @@ internal static class MeantDifferences
         new("every-key", "Labels > swarmnet.privileged", SecurityContext),
         new("every-key", "> Privileges", SecurityContext),
         new("nfs-volume", "> Privileges", SecurityContext),
+        new("every-key", Unapplied, "cgroup_parent and network_mode would isolate the service, so the managers refuse it"),
+        new("nfs-volume", Unapplied, "a security_opt is misspelled, so the managers refuse the service"),
         new("warnings", "Labels > swarmnet.pid", SecurityContext),
         new("mattermost-env", Mounts, "the service's tmpfs is there"),
         new("gitlab", Mounts, "shm_size is the size of /dev/shm"),
@@ -51,6 +54,9 @@ internal static class MeantDifferences
     /// <summary>Whether a stack cannot be deployed here.</summary>
     public static bool IsRefused(string name, bool byDocker) =>
         ToRefuse.ContainsKey(name) || (byDocker && !ToDeploy.ContainsKey(name));
+
+    /// <summary>Whether a stack that can be planned has a key that isolates, and is not applied.</summary>
+    public static bool IsRefusedByManagers(string name) => Has(name, Unapplied);
 
     /// <param name="found">a difference: the path in the stack, and the expected and actual values</param>
     public static bool Has(string name, string found) =>

@@ -228,7 +228,12 @@ spec:
   selector: {matchLabels: {app: agent}}
   template:
     metadata: {labels: {app: agent}}
-    spec: {hostNetwork: true, hostPID: true, containers: [{name: agent, image: agent}]}
+    spec: {hostNetwork: true, hostPID: true, runtimeClassName: gvisor, containers: [{name: agent, image: agent}]}
+---
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata: {name: gvisor}
+handler: runsc
 ---
 apiVersion: apps/v1
 kind: ReplicaSet

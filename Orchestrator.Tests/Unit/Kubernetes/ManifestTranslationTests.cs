@@ -164,7 +164,6 @@ public sealed class ManifestTranslationTests
     [
         Refusal(Deployment(container: "imagePulPolicy: Always"), "app.yaml:13: Deployment web: spec.template.spec.containers[0].imagePulPolicy: unknown field. Did you mean imagePullPolicy?"),
         Refusal(Deployment(spec: "replicas: three"), "app.yaml:4: Deployment web: spec.replicas: expected an integer"),
-        Refusal(Deployment(pod: "runtimeClassName: gvisor"), "runtimeClassName: is not supported"),
         Refusal(Deployment(pod: "hostUsers: false"), "hostUsers: is not supported"),
         Refusal(Deployment(pod: "securityContext: {seccompProfile: {type: Localhost, localhostProfile: a}}"), "Localhost is not supported"),
         Refusal(Deployment(container: "resources: {limits: {memory: 512m}}"), "write 512Mi"),

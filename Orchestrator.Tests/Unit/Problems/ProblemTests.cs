@@ -438,7 +438,7 @@ public sealed class ProblemTests
             _plane.Apply(Change.Create(new ClusterNamespace { Name = ns, Meta = ObjectMeta.New(_plane.Now) }));
         _plane.ChangeNode("n1", node => ControlPlane.WithNetworks(node) with { Number = 1 });
         _plane.ChangeNode("n2", node => ControlPlane.WithNetworks(node) with { Number = 2 });
-        var labels = StringMap.Empty.Add(StackLabels.Namespace, "shop");
+        var labels = StringMap.Empty.Add(StackLabels.Namespace, "shop").Add(IsolationOptions.CloudMetadata.Label, "allow");
         _plane.AddService("shop_db", 1, spec => On(spec, "n1") with { Labels = labels, Namespace = ns });
         _plane.AddService("shop_web", 1, spec => On(spec, "n2") with
         {

@@ -13,6 +13,7 @@ internal sealed class SpecReferencesTests
     private static readonly string[] NoReferences =
     [
         "swarmnet.allow-from", // callers depend on this service, and need not exist
+        "swarmnet.container-runtime", // of the nodes' engines
         "swarmnet.group", // a group exists only through its members
         "swarmnet.apparmor-profile", "swarmnet.container-name", "swarmnet.domain.forward-auth-header",
         "swarmnet.domain.forward-auth-signin", "swarmnet.domain.sticky-cookie", "swarmnet.subdomain",

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "027569d6355f7357aa288cbf57425e430924f05a6117012080c241bc292ba68f";
+    private const string Fingerprint = "2fb93b03d4464bc312d3b186bd1cefd21e8fb09c38f01d0ad0137f57ef9b0fbc";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

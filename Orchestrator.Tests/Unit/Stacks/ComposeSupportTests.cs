@@ -197,7 +197,8 @@ public sealed class ComposeSupportTests
         try
         {
             foreach (var service in plan.Services)
-                ServiceSpecMapper.FromDto(service.Spec);
+                if (UnappliedKeys.Of(ServiceSpecMapper.FromDto(service.Spec)) is [var key, ..])
+                    return $"[cannot be applied](#keys-that-isolate): {UnappliedKeys.AdviceFor(key)}";
             foreach (var network in plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>())
                 NetworkMapper.FromDto(network);
             foreach (var secret in plan.Secrets.Select(file => file.Request).OfType<TaskFileSpecDto>())

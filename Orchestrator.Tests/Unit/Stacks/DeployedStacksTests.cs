@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Unit.Stacks;
 /// <summary>Deploys the files of <see cref="DockerStacksTests"/> through the CLI to a manager.</summary>
 public sealed class DeployedStacksTests
 {
-    private static IEnumerable<string> Cases => DockerStacksTests.ValidCases;
+    private static IEnumerable<string> Cases => DockerStacksTests.ValidCases.Where(name => !MeantDifferences.IsRefusedByManagers(name));
 
     [TestCaseSource(nameof(Cases))]
     [Category("Slow")]

@@ -51,6 +51,7 @@ public sealed class PrivilegePolicyTests
         RuntimeTask[] unsupported =
         [
             Granted("privileged", "true"), Granted("devices", "/dev/fuse"), Granted("pid", "host"), Granted("apparmor-profile", "strict"),
+            Granted("container-runtime", "runsc"),
             Profiled(new() { Seccomp = SeccompMode.Default }), Profiled(new() { AppArmor = AppArmorMode.Default }), Profiled(new() { SeLinux = new() }),
         ];
         foreach (var one in unsupported)

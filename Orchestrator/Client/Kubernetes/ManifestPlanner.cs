@@ -30,9 +30,11 @@ public static class ManifestPlanner
     {
         var shared = objects.Where(obj => obj.Kind == "PersistentVolume").ToArray();
         var volumes = new PersistentVolumes(shared);
-        var sets = objects.Except(shared).GroupBy(obj => obj.Namespace)
+        var classes = objects.Where(obj => obj.Kind == "RuntimeClass").ToArray();
+        var handlers = classes.ToDictionary(obj => obj.Name, obj => obj.Root["handler"].Text!, StringComparer.Ordinal);
+        var sets = objects.Except(shared).Except(classes).GroupBy(obj => obj.Namespace)
             .OrderBy(group => group.Key, StringComparer.Ordinal)
-            .Select(group => new ObjectSet(input, group.Key, group)).ToArray();
+            .Select(group => new ObjectSet(input, group.Key, group) { RuntimeHandlers = handlers }).ToArray();
         var plans = sets.Select(set => NamespaceTranslation.Plan(set, volumes)).ToImmutableArray();
         volumes.ReportUnclaimed();
         objects.ForEach(MisplacedSettings.Warn);
@@ -62,7 +64,9 @@ public static class ManifestPlanner
     {
         if (manifest.Kind == "Namespace")
             return manifest.Name;
-        return manifest.Namespace.Length > 0 && manifest.Kind != "PersistentVolume" ? manifest.Namespace : fallback;
+        return manifest.Namespace.Length > 0 && manifest.Kind is not ("PersistentVolume" or "RuntimeClass")
+            ? manifest.Namespace
+            : fallback;
     }
 
     private static bool IsAccepted(KubernetesObject obj, string version)

@@ -33,6 +33,10 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
     public static string? ProfilePath(string option) => Split(option) is ["seccomp", var value]
         && value is not ("" or SeccompDto.Default or "builtin" or SeccompDto.Unconfined) ? value : null;
 
+    /// <summary>Includes the options that <see cref="Add"/> does not know, but that only lift a restriction.</summary>
+    public static bool IsKnownToDocker(string option) => Split(option)[0]
+        is NoNewPrivileges or "seccomp" or "apparmor" or "label" or "systempaths" or "writable-cgroups";
+
     /// <param name="readText">returns null for a file whose problem is already reported</param>
     /// <returns>false if the option is unknown</returns>
     /// <exception cref="FormatException">the option is known, but its value is not valid</exception>

@@ -20,6 +20,7 @@ public static class HostPermissions
     public const string Namespace = "host-namespace";
     public const string ProcessRuntime = "process-runtime";
 
+    private const string MetadataKind = "cloud-metadata";
     private const string PrivilegedKind = "privileged";
     private const string CapabilityKind = "capability";
     private const string DeviceKind = "device";
@@ -32,6 +33,10 @@ public static class HostPermissions
     private static readonly FrozenSet<string> DefaultCapabilities = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase, "AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "MKNOD",
         "NET_BIND_SERVICE", "NET_RAW", "SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT");
+
+    /// <summary>The names under which gVisor and Kata Containers register. They only confine a container.</summary>
+    private static readonly FrozenSet<string> Sandboxes = FrozenSet.Create(
+        StringComparer.Ordinal, "runsc", "gvisor", "kata", "kata-runtime", "kata-qemu", "kata-clh", "kata-fc");
 
     private static readonly FrozenSet<string> LocalLogOptions = FrozenSet.Create(
         StringComparer.Ordinal, "compress", "env", "env-regex", "labels", "labels-regex", "max-buffer-size", "max-file",
@@ -56,12 +61,24 @@ public static class HostPermissions
         .. OfReservations(spec.Template.Resources?.Reservations, state),
         .. OfPorts(spec.Endpoint?.Ports ?? [], state, apiPort),
         .. OfDomains(spec, state, apiPort),
+        .. OfRuntimes(spec, state),
+        .. OfMetadata(spec),
     ];
+
+    /// <summary>A runtime may add devices, as NVIDIA's does, or leave the sandbox that is a node's default.</summary>
+    public static IEnumerable<HostPermission> OfRuntimes(ServiceSpec spec, StateSnapshot state) =>
+        from name in ContainerRuntimes.Of(spec)
+        let nodes = state.Nodes.Values.Where(node => node.HasRuntime(name)).ToList()
+        where !Sandboxes.Contains(name) && (nodes.Count == 0 || !nodes.TrueForAll(node => node.HasDefaultRuntime(name)))
+        select new HostPermission(PrivilegedKind, $"the runtime {name}");
 
     /// <summary>Other drivers attach to the host's interfaces, and their options configure them.</summary>
     public static HostPermission? Of(NetworkSpec network) => network.Driver == NetworkSpec.Overlay
         ? null
         : new(Namespace, $"the node-local network {network.Name} (driver {network.Driver})");
+
+    private static IEnumerable<HostPermission> OfMetadata(ServiceSpec spec) =>
+        MetadataAccess.NeedsPermission(spec) ? [new(MetadataKind, "access to a cloud's metadata service")] : [];
 
     private static IEnumerable<HostPermission> OfContainer(ServiceSpec spec) =>
     [

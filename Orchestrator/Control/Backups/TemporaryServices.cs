@@ -25,7 +25,7 @@ internal static class TemporaryServices
         var spec = new ServiceSpec
         {
             Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
-            Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key)))
+            Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !IsInherited(key)))
                 .Add(LabelNames.Semantics, DataDefaults.Swarm), // it must leave no volume behind
             Template = template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
                 with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
@@ -64,6 +64,9 @@ internal static class TemporaryServices
 
     public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
         run.UsesTemporaryService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
+
+    private static bool IsInherited(string label) =>
+        ProbeOptions.IsProbeLabel(label) || label == IsolationOptions.Runtime.Label;
 
     /// <summary>False for read-only mounts, anonymous volumes and emptyDir volumes.</summary>
     private static bool IsSharedAndWritable(Mount mount) =>

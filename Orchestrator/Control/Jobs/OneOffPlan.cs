@@ -17,7 +17,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         ServiceOptions.NetworkFrom, ServiceOptions.VolumesFrom, ServiceOptions.Pull, ServiceOptions.DockerSocket,
         ServiceOptions.Privileged, ServiceOptions.Devices, ServiceOptions.HostPid, ServiceOptions.AppArmorProfile,
         ServiceOptions.ServiceAccount, ContainerOptions.FsGroup, ContainerOptions.RunAsNonRoot,
-        ContainerOptions.ExpandsVariables,
+        ContainerOptions.ExpandsVariables, IsolationOptions.Runtime, IsolationOptions.CloudMetadata,
     ];
 
     private static readonly string[] PerTaskFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];

@@ -83,6 +83,8 @@ internal static class NodeFilters
         NodeFilter.Of("pushed image", FilterScope.Static, RunsPushedImages, "pushed images not supported on",
             RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.PushedImages(candidate)),
         SecurityFilters.HostAccess,
+        IsolationFilters.Runtime,
+        IsolationFilters.Socket,
         NodeFilter.Of("secrets and configs", FilterScope.Static, ProvidesFiles,
             "secrets and configs not supported on", RequeueEvents.NodeReady, (_, _) => RejectionDetails.Files()),
         NodeFilter.Of("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",

@@ -33,6 +33,8 @@ public sealed class SchedulingRequest
         var hasOverlay = !Networks.IsEmpty;
         PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: hasOverlay)];
         Plugins = NeededPlugins.Of(spec.Template);
+        Runtimes = [.. ContainerRuntimes.Of(spec)];
+        UsesInspectSocket = DockerSockets.UsesInspect(spec);
         Restrictions = spec.Restrictions | current.Restrictions;
         RequiredCapabilities = SecurityFilters.RequiredCapabilities(spec)
             | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0);
@@ -105,6 +107,10 @@ public sealed class SchedulingRequest
 
     public ImmutableArray<string> Plugins { get; }
 
+    public ImmutableArray<string> Runtimes { get; }
+
+    public bool UsesInspectSocket { get; }
+
     public ImmutableArray<Dependency> Dependencies { get; }
 
     /// <summary>The node attributes to spread over, as in Docker's <c>--placement-pref</c>; outermost first.</summary>
@@ -130,16 +136,17 @@ public sealed class SchedulingRequest
             var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
             var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
-            var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0;
+            var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0 || !Runtimes.IsEmpty
+                || UsesInspectSocket;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsCapabilities && !isPushed;
             var otherRequirements = isUnconstrained ? "" : Encode( // most services are spared the encoding
                 Constraints.Select(constraint => constraint?.Text ?? ""),
                 SoftConstraints.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
-                Plugins,
+                Plugins, Runtimes,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
                 [$"{UsesNetworks}/{Networks.IsEmpty}"],
-                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{isPushed}"]);
+                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{isPushed}/{UsesInspectSocket}"]);
             return new RankingKey(Strategy, NanoCpus, MemoryBytes, Estimate?.SizeKey ?? 0, otherRequirements);
         }
     }

@@ -84,6 +84,9 @@ public static class TemplateIdentity
         var userLabels = ExclusiveServices.RequestedLabels(spec); // omits a label that no user asked for
         var labels = StringMap.Empty.AddRange(userLabels.Where(label => // disabled options count as absent
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
+        // The socket mode "cluster" counts as absent, except where an absent label would select another mode.
+        foreach (var container in DockerSockets.OverridesOf(spec))
+            labels = labels.Add($"{ServiceOptions.DockerSocket.Label}/{container}", "");
         // The domain label matters only if it is why the tasks are on the ingress network. Its value is ignored.
         return GatewayOptions.JoinsIngressOnlyForDomain(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }

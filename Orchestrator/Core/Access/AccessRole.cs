@@ -49,6 +49,9 @@ public sealed class AccessRole(params IEnumerable<Permission>[] grants)
         Verb.Read, "api", "config", "container-log", "container-usage", "engine", "event", "info", "log", "network",
         "node", "secret", "service", "task"));
 
+    /// <summary>A task with the socket mode <c>inspect</c>. Monitors also read the engine's disk usage.</summary>
+    public static AccessRole InspectSocket { get; } = new(ReadOnlySocket._grants, Grant(Verb.Read, "engine-host"));
+
     public static AccessRole JoiningNode { get; } = new(Grant(Verb.Create, "node"));
 
     public static AccessRole Worker { get; } = new(

@@ -10,7 +10,7 @@ public static class PermissionCatalog
     public static readonly ImmutableArray<string> HostKinds =
     [
         "host-mount", "docker-socket", "host-namespace", "host-port", "device", "capability", "privileged",
-        "process-runtime",
+        "process-runtime", "cloud-metadata",
     ];
 
     private static readonly FrozenSet<Permission> InNamespace = Join(

@@ -11,6 +11,9 @@ public static class LabelNames
     /// <summary>The only value of <see cref="Semantics"/>.</summary>
     public const string SwarmSemantics = "swarm";
 
+    /// <summary>On a service. See <see cref="Model.UnappliedKeys"/>.</summary>
+    public const string Unapplied = "swarmnet.unapplied";
+
     // Cluster labels.
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";
@@ -97,7 +100,7 @@ public static class LabelNames
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
         DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure, RestartsWith,
-        NewMounts, EngineDown,
+        NewMounts, EngineDown, Unapplied,
     ];
 }
 

@@ -174,11 +174,11 @@ public static class ServiceOptions
         "swarmnet.docker-socket", Choice(
         [
             ("cluster", DockerSocketMode.Cluster), ("read-only", DockerSocketMode.ReadOnly),
-            ("engine", DockerSocketMode.Engine),
-        ]), "cluster")
+            ("inspect", DockerSocketMode.Inspect), ("engine", DockerSocketMode.Engine),
+        ]))
     {
         Flag = "--docker-socket",
-        Help = "What a mount of /var/run/docker.sock gives the tasks",
+        Help = "Access through a mount of /var/run/docker.sock; if not set, inspect for a read-only mount, or cluster",
         ReplacesTasks = true,
         ActiveWhen = mode => mode != DockerSocketMode.Cluster,
     });
@@ -340,7 +340,8 @@ public static class ServiceOptions
     {
         foreach (var option in GatewayOptions.All.Concat(HttpOptions.All).Concat(CanaryOptions.All)
             .Concat(NetworkPolicyOptions.All).Concat(PodOptions.All).Concat(ContainerOptions.All)
-            .Concat(IdentityOptions.All).Concat(AutoscaleOptions.All).Concat(ActivationOptions.All))
+            .Concat(IdentityOptions.All).Concat(AutoscaleOptions.All).Concat(ActivationOptions.All)
+            .Concat(IsolationOptions.All))
             ByLabel.Add(option.Label, option);
     }
 

@@ -56,7 +56,7 @@ internal static partial class RuntimeFactory
         context.Logging.For("Roles.LocalNetworks"));
 
     public static TaskSockets SocketsOf(HostContext context) =>
-        new(context.Options.SocketPath, context.Options.DockerSocket);
+        new(context.Options.SocketPath, context.Options.DockerSocket, context.TaskListeners);
 
     /// <inheritdoc cref="SocketMounts.RenewAsync"/>
     public static async Task RenewSocketMountsAsync(HostContext context, CancellationToken ct)

@@ -20,6 +20,8 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
 
     public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
 
+    public TaskListeners TaskListeners { get; } = new();
+
     public IdSource Ids { get; } = IdSource.Secure;
 
     public DataPaths Paths => new(Options.DataDirectory);

@@ -31,9 +31,10 @@ internal static class WebServer
     /// <param name="bind">supplies the bound socket of each address; null for Kestrel's default</param>
     /// <param name="isOnlyHttp2">HTTP/2 moves every request to the thread pool, so the sockets need not do so too. This
     /// saves several thread switches for each message</param>
+    /// <param name="transport">serves the addresses that it selects, in place of sockets</param>
     public static WebApplication Create(
         ILoggerFactory logging, IAuthenticator authenticator, Action<KestrelServerOptions> listen,
-        Func<EndPoint, Socket>? bind = null, bool isOnlyHttp2 = false)
+        Func<EndPoint, Socket>? bind = null, bool isOnlyHttp2 = false, IConnectionListenerFactory? transport = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
@@ -48,6 +49,8 @@ internal static class WebServer
         });
         if (bind is not null)
             builder.Services.Configure<SocketTransportOptions>(options => options.CreateBoundListenSocket = bind);
+        if (transport is not null)
+            builder.Services.AddSingleton(transport);
         if (isOnlyHttp2)
             builder.Services.Configure<SocketTransportOptions>(options => options.UnsafePreferInlineScheduling = true);
         builder.Services.AddRoutingCore();

@@ -69,6 +69,7 @@ internal sealed partial class Daemon(HostContext context)
         auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();
         var exportsTelemetry = TelemetryExport.IsEnabled(Environment.GetEnvironmentVariable);
+        using var taskListeners = context.TaskListeners;
         using var sockets = new ApiSockets();
         await sockets.OpenAsync(context);
         await using var node = new LocalNode(context);

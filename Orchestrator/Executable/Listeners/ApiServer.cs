@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Orchestrator.Core.Logging;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
@@ -19,15 +20,17 @@ internal sealed class ApiServer(WebApplication application, string socketPath) :
     public static async Task<ApiServer> StartAsync(HostContext context, ApiContext api, ApiSockets sockets)
     {
         var path = context.Options.SocketPath;
+        var tasks = new TaskTransport(context.TaskListeners, context.Logging.For("Hosting.TaskTransport"));
         var application = WebServer.Create(context.Logging, new ApiAuthenticator(api), kestrel =>
         {
             WebServer.ApplyLimits(kestrel.Limits);
             kestrel.ListenUnixSocket(path, Serve(ApiSocketKind.Daemon));
             foreach (var (socket, kind) in sockets.ForTasks)
                 kestrel.ListenUnixSocket(socket, Serve(kind));
+            kestrel.Listen(tasks.EndPoint, Serve(ApiSocketKind.InspectTask));
             foreach (var endPoint in context.Options.TcpHosts)
                 kestrel.Listen(endPoint, Serve(ApiSocketKind.Daemon));
-        }, sockets.Bind);
+        }, sockets.Bind, transport: tasks);
         api.HasOpenPort = !context.Options.TcpHosts.IsEmpty;
         ApiApplication.Map(application, api, context.Time);
         try

@@ -51,6 +51,7 @@ public static class ApiApplication
     public static void Map(WebApplication app, ApiContext context, TimeProvider time)
     {
         app.Use(next => new AuditRecorder(next, context).InvokeAsync);
+        app.Use(InspectSocket.ReportRefusalsAsync);
         app.Use(NamespacePrefix.RemoveAsync);
         UseRequestMiddleware(app, context); // before routing: it removes the API version from the path
         app.UseAccessControl();

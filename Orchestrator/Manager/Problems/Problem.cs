@@ -29,6 +29,9 @@ internal enum ProblemKind
     Backup,
     Volume,
     Webhook,
+    Socket,
+    Isolation,
+    Metadata,
 }
 
 /// <summary>A condition in the cluster that needs an operator's attention.</summary>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Services;
@@ -72,6 +73,8 @@ internal static class AssignmentBuilder
             StableHostname = StableHostnames.Of(spec, task),
             StartGrace = StartGraces.Of(state, task),
             KeepsImageVolumes = KeptVolumes.ApplyTo(state, spec),
+            RestrictsSockets = spec.HasSafeDefaults,
+            BlocksMetadata = MetadataAccess.IsBlocked(state, task),
         };
     }
 

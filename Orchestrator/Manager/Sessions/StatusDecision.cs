@@ -43,7 +43,7 @@ internal static class StatusDecision
         if (!state.AllowsNewFields())
             status = status with
             {
-                Claim = null, WasSignaled = false, Volumes = [],
+                Claim = null, WasSignaled = false, Volumes = [], RefusedRequest = "",
                 StoredDetails = status.StoredDetails is { } details
                     ? details with { IsInStartGrace = false, DeletedVolume = "" }
                     : null,

@@ -11,6 +11,7 @@ internal static class StatusSanitizer
         Notice = Truncate(status.Notice),
         Message = Truncate(status.Message),
         Error = Truncate(status.Error),
+        RefusedRequest = Truncate(status.RefusedRequest),
         StoredDetails = status.StoredDetails is not { } details ? null : details with
         {
             Kind = Enum.IsDefined(details.Kind) ? details.Kind : TaskErrorKind.Other,

@@ -54,6 +54,9 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
 
     public bool HasEnded { get; init; }
 
+    /// <summary>Applies until the managers' view lists the task; see <see cref="RoutedTask.BlocksMetadata"/>.</summary>
+    public bool BlocksMetadata { get; init; }
+
     /// <summary>Null for a standalone container.</summary>
     public ServiceId? Service { get; init; }
 

@@ -14,6 +14,9 @@ public sealed record TaskPrivileges
     /// <summary>Empty for none.</summary>
     public string AppArmorProfile { get; init; } = "";
 
+    /// <summary>The engine's OCI runtime; empty for its default.</summary>
+    public string Runtime { get; init; } = "";
+
     public HostRestrictions Restrictions { get; init; }
 
     /// <summary>The runtime gives writable volumes to this group. It is already among the container's groups.</summary>

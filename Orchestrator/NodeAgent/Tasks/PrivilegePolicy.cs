@@ -37,6 +37,7 @@ internal static class PrivilegePolicy
             HostPid = ServiceOptions.HostPid.Read(labels),
             Devices = ServiceOptions.Devices.Read(labels),
             AppArmorProfile = ServiceOptions.AppArmorProfile.Read(labels),
+            Runtime = IsolationOptions.Runtime.Read(labels),
             Restrictions = task.Restrictions,
             ServiceAccount = agent.Files.PrepareAccount(task, isMounted: !RunsProcesses(agent)),
         };

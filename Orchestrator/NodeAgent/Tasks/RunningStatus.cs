@@ -62,6 +62,7 @@ internal readonly struct RunningStatus(
             Suspension = previous.Suspension,
             Restarts = previous.Restarts,
             IsPrimary = task.IsPrimary,
+            RefusedRequest = previous.RefusedRequest,
             Claim = previous.Claim ?? running.Claim,
             OutOfMemoryAt = previous.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
             Volumes = ReportedImageVolumes.Of(task, observed, found: []),

@@ -97,6 +97,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         agent.Files.Remove(task);
+        agent.Sockets?.Listeners.Close(agent.Sockets.PathOf(task));
         await agent.Network.ReleaseAsync(task, ct);
         await Scratch.DeleteAsync(task, ct);
     }
@@ -266,6 +267,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         agent.Files.VerifyFiles(task.TaskId, task.Template.Container, podContainer?.Name ?? "");
         agent.Files.VerifyAccount(task);
+        agent.Sockets?.BeforeStart(task);
         var uploads = await Populator.ApplyAsync(task, podContainer?.Name ?? "", ct);
         if (task.Template.Container.Mounts.Any(PodFeatures.IsScratch))
             await Scratch.CreateAsync(
@@ -354,8 +356,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         if (task.Networks.IsEmpty)
             return runtimeTask;
-        var ready = await agent.Network.PrepareAsync(
-            new TaskNetworks(task.TaskId, task.Networks, runtimeTask.Container.Dns) { Service = task.ServiceId }, ct);
+        var networks = new TaskNetworks(task.TaskId, task.Networks, runtimeTask.Container.Dns)
+        {
+            Service = task.ServiceId, BlocksMetadata = task.BlocksMetadata,
+        };
+        var ready = await agent.Network.PrepareAsync(networks, ct);
         return runtimeTask with
         {
             Container = HealthCheckHosts.AddTo(runtimeTask.Container, task.ServiceName, task.Networks),

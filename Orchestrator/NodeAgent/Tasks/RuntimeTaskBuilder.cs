@@ -78,7 +78,7 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
         if (container.OomScoreAdj == 0)
             container = container with { OomScoreAdj = OomScoreOf(task) };
         if (agent.Sockets is { } sockets)
-            container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
+            container = sockets.Redirect(container, task);
         return container;
     }
 

@@ -153,12 +153,18 @@ public sealed record TaskRecord
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Claim = next.Claim ?? Status.Claim,
+            RefusedRequest = Status.RefusedRequest,
             Volumes = next.Volumes.IsEmpty ? Status.Volumes : next.Volumes,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
             IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.IsServing, // until it serves again
         };
         return this with { Status = status };
     }
+
+    /// <summary>Keeps the first request that the task's Docker socket refused.</summary>
+    public TaskRecord WithRefusal(string request) => Status.RefusedRequest.Length > 0 || Status.State.IsTerminal()
+        ? this
+        : this with { Status = Status with { RefusedRequest = request } };
 
     /// <summary>Merges the latest assignment. The desired and observed states only advance.</summary>
     public TaskRecord Merge(Assignment assigned)
@@ -238,6 +244,7 @@ public sealed record TaskRecord
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary
             && Status.Claim == known.Claim
+            && (Status.RefusedRequest.Length == 0 || Status.RefusedRequest == known.RefusedRequest)
             && Status.Volumes.SequenceEqual(known.Volumes)
             && Status.Detected == known.Detected // the automatically detected ports
             && Status.Container == known.Container

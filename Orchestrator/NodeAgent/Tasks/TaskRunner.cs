@@ -69,6 +69,10 @@ internal sealed class TaskRunner(
         return state with { Task = state.Task with { RetryAt = null } };
     });
 
+    /// <inheritdoc cref="TaskRecord.WithRefusal"/>
+    public void RecordRefusal(string request) =>
+        UpdateAndWake(state => state with { Task = state.Task.WithRefusal(request) });
+
     /// <summary>Sets a status that was determined without the runtime, unless the task has changed since.</summary>
     public void Report(TaskRecord expected, TaskStatus status) => UpdateAndWake(state =>
         ReferenceEquals(state.Task, expected)

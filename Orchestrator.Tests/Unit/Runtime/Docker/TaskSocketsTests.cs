@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Runtime.Docker;
 public sealed class TaskSocketsTests
 {
     /// <summary>Any existing file can stand for the engine's socket.</summary>
-    private static readonly TaskSockets Sockets = new("/run/absent/swarmnet.sock", "/dev/null");
+    private static readonly TaskSockets Sockets = new("/run/absent/swarmnet.sock", "/dev/null", new());
 
     [TestCase("/var/run/docker.sock", DockerSocketMode.Cluster, "/run/absent/swarmnet.sock.d/rw")]
     [TestCase("//run/./docker.sock", DockerSocketMode.ReadOnly, "/run/absent/swarmnet.sock.d/ro")]

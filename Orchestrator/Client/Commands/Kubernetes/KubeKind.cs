@@ -41,6 +41,7 @@ internal sealed record KubeKind(string Name, string Group, string? Short = null)
         new("IngressClass", Networking) { IsClusterWide = true },
         new("StorageClass", "storage.k8s.io", "sc") { IsClusterWide = true },
         new("PriorityClass", "scheduling.k8s.io", "pc") { IsClusterWide = true },
+        new("RuntimeClass", "node.k8s.io") { IsClusterWide = true },
     ];
 
     /// <summary>In Kubernetes, its objects belong to no namespace.</summary>

@@ -20,6 +20,7 @@ internal static class KubernetesSchema
         new("Secret", Translated, "one secret per key", "v1"),
         new("PersistentVolumeClaim", Translated, "a named volume, unless a PersistentVolume matches", "v1"),
         new("PersistentVolume", Translated, "the bind mount or NFS volume of its claim", "v1"),
+        new("RuntimeClass", Translated, "the runtime of the pods that name it", "node.k8s.io/v1"),
         new("Namespace", Translated, "a namespace", "v1"),
         new("ResourceQuota", Translated, "the quota of the namespace", "v1"),
         new("PodDisruptionBudget", Translated, "swarmnet.max-unavailable", "policy/v1", "policy/v1beta1"),

@@ -86,6 +86,10 @@ internal static class ResourceSchema
     private static TypeRules[] Policies =>
     [
         new("Namespace", Info("spec")),
+        new("RuntimeClass",
+            Use("handler", "text!", "a runtime of the nodes' Docker engines"),
+            Warn("overhead", "only the containers' requests are reserved"),
+            Refuse("scheduling", "tasks run on the nodes that have the runtime; use nodeSelector in the pod")),
         new("ResourceQuota", Use("spec", "QuotaSpec!")),
         new("QuotaSpec",
             Use("hard", "map", "CPU, memory, pods and services.nodeports; the others get a warning"),

@@ -35,6 +35,9 @@ internal sealed class ObjectSet(ManifestInput input, string ns, IEnumerable<Kube
 
     public GatewayPortsDto Gateway => input.Gateway;
 
+    /// <summary>The handler of each RuntimeClass in the files, by the name of the class.</summary>
+    public required IReadOnlyDictionary<string, string> RuntimeHandlers { get; init; }
+
     public List<Workload> Workloads { get; } = [];
 
     /// <summary>Ordered by name, so that the plan does not depend on the order of the files.</summary>

@@ -49,6 +49,7 @@ internal static class PodTranslation
         spec.Labels = workload.PodAnnotations.Map.SetItems(workload.PodLabels);
         ApplyNetworking(workload, spec);
         ApplyPodOptions(workload, main);
+        ApplyRuntime(workload, set, others);
         PullSecrets(workload, files);
         pod["os"].MarkRead("name"); // the schema allows only linux
     }
@@ -68,6 +69,18 @@ internal static class PodTranslation
             Resources = resources,
             Options = options.Labels,
         };
+    }
+
+    private static void ApplyRuntime(Workload workload, ObjectSet set, PodContainerDto[] others)
+    {
+        var field = workload.Pod["runtimeClassName"];
+        if (field.Text is not { Length: > 0 } name)
+            return;
+        var runtime = set.RuntimeHandlers.GetValueOrDefault(name, name);
+        workload.Options.Set(IsolationOptions.Runtime, runtime, field);
+        foreach (var container in others)
+            container.Options = container.Options!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+                .SetItem(IsolationOptions.Runtime.Label, runtime);
     }
 
     private static void PullSecrets(Workload workload, KeyFiles files)

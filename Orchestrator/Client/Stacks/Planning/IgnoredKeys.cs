@@ -41,7 +41,6 @@ internal static class IgnoredKeys
         ("oom_kill_disable", "use oom_score_adj"),
         ("provider", "specify an image instead"),
         ("pull_refresh_after", "to pull a newer image, deploy the stack again"),
-        ("runtime", ConfigureOnNodes),
         ("storage_opt", ConfigureOnNodes),
         ("use_api_socket", "use volumes: [/var/run/docker.sock:/var/run/docker.sock]"),
         ("userns_mode", ConfigureOnNodes),

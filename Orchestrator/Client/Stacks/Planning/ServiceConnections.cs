@@ -19,6 +19,17 @@ internal sealed class ServiceConnections
     /// <summary>The label for <c>network_mode: service:NAME</c>, if that mode is set.</summary>
     public ImmutableArray<KeyValuePair<string, string>> Labels { get; private init; } = [];
 
+    /// <summary>The network settings that would isolate the service, and are not applied. In place of any mode but
+    /// <c>host</c> and <c>bridge</c>, the service would get networks that its file does not give it.</summary>
+    public static IEnumerable<string> UnappliedKeysOf(Section service, Stack stack)
+    {
+        if (ModeOf(service, stack.Services) is { } mode and not ("" or "default" or "host" or "bridge")
+            && (ListsNetworks(service) || !IsSupported(mode)))
+            yield return Mode;
+        if (NetworksOf(service, stack.Services).Any(stack.Networks.LosesIsolation))
+            yield return "driver_opts";
+    }
+
     public static ServiceConnections Of(string key, Section service, Stack stack)
     {
         var ports = ServicePorts.Of(service, stack.IsCompose);

@@ -19,6 +19,8 @@ internal static class ServicePlanner
             .Concat(ServicePostStart.Labels(service, deployment, stack));
         if (stack.Semantics == Semantics.Swarm)
             labels = labels.Append(KeyValuePair.Create(LabelNames.Semantics, LabelNames.SwarmSemantics));
+        if (UnappliedKeysOf(key, service, stack) is { Length: > 0 } unapplied)
+            labels = labels.Append(KeyValuePair.Create(LabelNames.Unapplied, unapplied));
         var spec = new ServiceSpecDto
         {
             Name = stack.Naming.HostNameOf(key),
@@ -72,6 +74,12 @@ internal static class ServicePlanner
         var options = Pull(service, stack.Builds).Concat(security.Labels).Concat(ServiceHooks.PreStopLabels(service));
         return (container, options.ToImmutableSortedDictionary(StringComparer.Ordinal));
     }
+
+    private static string UnappliedKeysOf(string key, Section service, Stack stack) => Core.Model.UnappliedKeys.Format(
+    [
+        .. IsolatingKeys.Of(service), .. ServiceConnections.UnappliedKeysOf(service, stack),
+        .. stack.Services.PodContainersOf(key).SelectMany(container => IsolatingKeys.Of(container.Service)),
+    ]);
 
     private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>
         files.IsEmpty ? null : [.. files.Select(describe)];

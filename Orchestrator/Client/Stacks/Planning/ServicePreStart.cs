@@ -9,7 +9,11 @@ internal sealed class ServicePreStart(PlannedService owner, Section service, Sta
 {
     private const string Key = "pre_start";
 
-    private static readonly string[] InheritedLabels = [ServiceOptions.Pull.Label, ServiceOptions.NetworkFrom.Label];
+    private static readonly string[] InheritedLabels =
+    [
+        ServiceOptions.Pull.Label, ServiceOptions.NetworkFrom.Label, IsolationOptions.Runtime.Label,
+        IsolationOptions.CloudMetadata.Label,
+    ];
 
     private TaskSpecDto Template => owner.Spec.TaskTemplate!;
 

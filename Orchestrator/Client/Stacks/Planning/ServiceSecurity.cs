@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The keys <c>security_opt</c>, <c>privileged</c>, <c>devices</c> and <c>pid</c> of a service.</summary>
+/// <summary>The keys <c>security_opt</c>, <c>privileged</c>, <c>devices</c>, <c>pid</c> and <c>runtime</c>.</summary>
 internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDictionary<string, string> Labels)
 {
     public static ServiceSecurity Of(Section service, SourceFiles sources)
@@ -18,6 +18,8 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
             labels[ServiceOptions.HostPid.Label] = "host";
         else
             service.Ignore("pid", "only pid: host is supported");
+        if (service.Text("runtime") is { Length: > 0 } runtime)
+            labels[IsolationOptions.Runtime.Label] = runtime;
         if (Devices(service) is { Length: > 0 } devices)
             labels[ServiceOptions.Devices.Label] = devices;
         return new ServiceSecurity(options.Privileges, labels);

@@ -11,6 +11,7 @@ internal sealed class StackNetworks
 
     private readonly SortedDictionary<string, PlannedNetwork> _known = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _withIsolatingOptions = new(StringComparer.Ordinal);
     private readonly ProblemList _problems;
     private readonly bool _isAttachable;
 
@@ -31,6 +32,9 @@ internal sealed class StackNetworks
 
     /// <summary>A network appears once, even if two keys refer to it.</summary>
     public ImmutableArray<PlannedNetwork> Used => [.. _used.Values.DistinctBy(network => network.Name)];
+
+    /// <summary>Whether the network has bridge options that would isolate its services, and are not applied.</summary>
+    public bool LosesIsolation(string key) => _withIsolatingOptions.Contains(key);
 
     /// <returns>the network's name in the cluster; null, with an error reported, if it is not defined</returns>
     public string? Use(string key, SourceLocation location, string path)
@@ -53,6 +57,8 @@ internal sealed class StackNetworks
         StackNaming.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
         var options = network.Map("driver_opts");
+        if (driver is "bridge" or Overlay && IsolatingKeys.Isolate(options))
+            _withIsolatingOptions.Add(key);
         if (driver == "bridge") // an overlay connects the same containers, on any nodes
         {
             network.Ignore("driver_opts", "these options apply to the bridge driver");

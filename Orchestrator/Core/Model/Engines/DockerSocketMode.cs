@@ -11,4 +11,8 @@ public enum DockerSocketMode
 
     /// <summary>The engine's own socket.</summary>
     Engine,
+
+    /// <summary>Like <see cref="ReadOnly"/>, but with the variables of the node's containers, from which proxies such
+    /// as nginx-proxy take their routes.</summary>
+    Inspect,
 }

@@ -262,6 +262,9 @@ public sealed record RoutedTask
     /// proxies already send requests to the task.</summary>
     [Key(19)] public bool AwaitsMinReady { get; init; }
 
+    /// <summary>Its node must keep it from the metadata service of a cloud.</summary>
+    [Key(20)] public bool BlocksMetadata { get; init; }
+
     public bool IsStandalone => string.IsNullOrEmpty(Service.Value);
 }
 

@@ -211,6 +211,12 @@ public sealed record Assignment
     /// <summary>What the task writes to an image's <c>VOLUME</c> stays with its replica.</summary>
     [Key(35)] public bool KeepsImageVolumes { get; init; }
 
+    /// <summary>Without a stated mode, a read-only mount of the Docker socket refuses changes.</summary>
+    [Key(36)] public bool RestrictsSockets { get; init; }
+
+    /// <inheritdoc cref="RoutedTask.BlocksMetadata"/>
+    [Key(37)] public bool BlocksMetadata { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

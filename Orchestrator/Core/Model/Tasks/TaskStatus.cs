@@ -122,6 +122,14 @@ public sealed record TaskStatus
         init => _rare = IsSame(value, Volumes) ? _rare : _rare with { Volumes = value };
     }
 
+    /// <summary>The method and route of the first request that the task's Docker socket refused; usually empty.
+    /// </summary>
+    [Key(23)] public string RefusedRequest
+    {
+        get => _rare.RefusedRequest;
+        init => _rare = value == RefusedRequest ? _rare : _rare with { RefusedRequest = value };
+    }
+
     /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? StoredMessages.DetailsOf(this);
 
@@ -154,7 +162,7 @@ public sealed record TaskStatus
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
         ImmutableArray<ImageVolume> Volumes, TaskError? Details = null, MinReadyKind MinReady = MinReadyKind.None,
-        DateTimeOffset? OutOfMemoryAt = null, WriterClaim? Claim = null)
+        DateTimeOffset? OutOfMemoryAt = null, WriterClaim? Claim = null, string RefusedRequest = "")
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);
     }

@@ -41,6 +41,7 @@ internal static class WriteAdmission
             throw ApiException.Conflict(problem);
         foreach (var service in changes.Select(change => change.Value).OfType<Service>())
         {
+            IsolationAdmission.Admit(state, service);
             if (RouteAdmission.PortTakeoverProblem(state, service) is { } takeover)
                 throw ApiException.Conflict(takeover);
             if (UnplaceableUpdate.Problem(state, service) is { } outage)

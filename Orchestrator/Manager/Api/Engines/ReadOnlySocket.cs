@@ -14,11 +14,13 @@ internal static class ReadOnlySocket
 
     public static async Task FilterAsync(HttpContext http, RequestDelegate next)
     {
-        var isReadOnly = RawConnection.KindOf(http) == ApiSocketKind.ReadOnlyTask;
+        var isReadOnly = RawConnection.KindOf(http) is ApiSocketKind.ReadOnlyTask or ApiSocketKind.InspectTask;
         // These routes describe specs in shapes that the redaction does not know.
         if (isReadOnly && http.Request.Path.StartsWithSegments("/swarmnet", StringComparison.OrdinalIgnoreCase))
-            throw ApiException.Forbidden("a read-only socket serves only Docker's routes");
-        if (!isReadOnly || Unredacted.Contains(http.RequiredPermission()?.Kind))
+            throw ApiException.Forbidden(
+                $"a read-only socket serves only Docker's routes{InspectSocket.HintFor(http)}");
+        InspectSocket.RequireNoConfigData(http);
+        if (!isReadOnly || Unredacted.Contains(http.RequiredPermission()?.Kind) || InspectSocket.ShowsVariables(http))
         {
             await next(http);
             return;

@@ -1,6 +1,7 @@
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Manager.Api.Http;
@@ -18,12 +19,13 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
     public const string DeniedHeader = "X-Swarmnet-Denied";
 
     private static readonly Caller ReadOnlyTask = new("a read-only socket", AccessRole.ReadOnlySocket);
+    private static readonly Caller InspectTask = new("a read-only socket", AccessRole.InspectSocket);
 
     public ValueTask<Caller> AuthenticateAsync(HttpContext http)
     {
-        if (RawConnection.KindOf(http) == ApiSocketKind.ReadOnlyTask)
+        if (RawConnection.KindOf(http) is (ApiSocketKind.ReadOnlyTask or ApiSocketKind.InspectTask) and var kind)
             return NamespacePrefix.Selected(http) is null
-                ? new(ReadOnlyTask)
+                ? new(kind == ApiSocketKind.InspectTask ? InspectTask : ReadOnlyTask)
                 : throw ApiException.Forbidden("a read-only socket cannot select a namespace");
         var selected = NamespacePrefix.Selected(http);
         if (!http.Request.Headers.TryGetValue(TokenHeader, out var text))
@@ -44,7 +46,7 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
     {
         http.Response.Headers[DeniedHeader] = "true";
         return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, http.RequiredPermission() is { } permission
-            ? caller.DenialMessage(permission) + EngineHint(http, permission)
+            ? caller.DenialMessage(permission) + EngineHint(http, permission) + InspectSocket.HintFor(http)
             : "this route declares no permission");
     }
 

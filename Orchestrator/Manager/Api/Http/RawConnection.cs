@@ -18,6 +18,9 @@ internal enum ApiSocketKind
     Task,
 
     ReadOnlyTask,
+
+    /// <summary>The socket of one task with <see cref="DockerSocketMode.Inspect"/>.</summary>
+    InspectTask,
 }
 
 /// <summary>An API connection below the HTTP layer, which adds two things that Docker's clients need.</summary>

@@ -83,7 +83,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         {
             EngineVersion = Wire.OrNull(description.EngineVersion),
             Labels = Wire.OrNull(EngineLabels(description)),
-            Plugins = Wire.ListOrNull(PluginsOf(description), Plugin),
+            Plugins = Wire.ListOrNull(PluginsOf(description).RemoveAll(ContainerRuntimes.IsRuntime), Plugin),
         },
         TlsInfo = tls,
     };

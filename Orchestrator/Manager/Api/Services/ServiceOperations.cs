@@ -7,6 +7,7 @@ using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -50,6 +51,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
         [
             .. writeWarnings,
             .. RunningPodWarnings.Of(manager.State, stored),
+            .. IgnoredRuntimes.Warnings(manager.State.Service(stored.Id)),
             .. references.Warnings,
             .. mayBeDeployment
                 ? MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))

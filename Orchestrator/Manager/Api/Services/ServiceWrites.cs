@@ -25,10 +25,13 @@ namespace Orchestrator.Manager.Api.Services;
 /// automation (<see cref="ChangeAsync"/>), or from a stack rollback (<see cref="RestoreAsync"/>).</remarks>
 internal static class ServiceWrites
 {
+    /// <param name="original">the service that the new one copies, and whose access it keeps</param>
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
-        ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
+        ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct, Service? original = null)
     {
         var service = NewService(manager, spec, registryAuth);
+        if (original is { Spec.HasSafeDefaults: false })
+            service = service with { Spec = service.Spec with { HasSafeDefaults = false } };
         var pins = await AbsolutePathPins.ExamineAsync(manager, service.Spec, ct);
         var warnings = await manager.CommitAsync(state => CreateChanges(state, service, pins), ct);
         return (service.Id, [.. warnings, .. pins.Warnings]);
@@ -91,7 +94,7 @@ internal static class ServiceWrites
         var pins = await AbsolutePathPins.ExamineAsync(manager, spec with { Name = stored.Name }, ct);
         var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
         {
-            var next = WithNewSpec(state, old, spec, isDeployment, manager.UserAgent);
+            var next = WithNewSpec(state, old, spec, isDeployment, manager);
             return next with { RegistryAuth = authOf(old) };
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct);
         return [.. warnings, .. pins.Warnings];
@@ -137,7 +140,7 @@ internal static class ServiceWrites
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var allocated = ServiceAllocation.ForUpdate(
-            state, old, WithNewSpec(state, old, spec, isDeployment, manager.UserAgent), now, out var extra);
+            state, old, WithNewSpec(state, old, spec, isDeployment, manager), now, out var extra);
         // A deployment does not write an unchanged service, and most services of a large one are unchanged.
         if (isDeployment && !old.Spec.Mode.IsJob && Canonical.Same(old.Spec, allocated.Spec))
             return (state, old);
@@ -257,7 +260,7 @@ internal static class ServiceWrites
     }
 
     private static Service WithNewSpec(
-        StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment, string userAgent)
+        StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment, ManagerContext manager)
     {
         var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
         if (name != old.Spec.Name)
@@ -265,10 +268,10 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
-        spec = JobSchedule.WithCronSemantics(spec, old.Spec);
+        spec = JobSchedule.WithCronSemantics(isDeployment ? IgnoredRuntimes.Omit(manager, old, spec) : spec, old.Spec);
         spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasSafeDefaults = old.Spec.HasSafeDefaults };
         spec = spec with { MayFinish = old.Spec.MayFinish };
-        var shown = DefaultsMapper.FilledSpecOf(state, old, userAgent);
+        var shown = DefaultsMapper.FilledSpecOf(state, old, manager.UserAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }

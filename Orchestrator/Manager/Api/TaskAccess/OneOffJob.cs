@@ -43,7 +43,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
     public async Task<ServiceTask> StartAsync(CancellationToken ct)
     {
         manager.OneOffs.Open(plan.Spec.Name);
-        var (id, _) = await ServiceWrites.CreateAsync(manager, plan.Spec, source.RegistryAuth, ct);
+        var (id, _) = await ServiceWrites.CreateAsync(manager, plan.Spec, source.RegistryAuth, ct, source);
         if (await manager.WaitUntilAsync(state => TaskOf(state)?.NodeId is not null, PlacementTimeout, ct))
             await manager.WaitUntilAsync(state => !IsStarting(TaskOf(state)), StartTimeout, ct);
         var task = TaskOf(manager.State);

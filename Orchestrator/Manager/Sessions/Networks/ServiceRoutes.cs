@@ -119,7 +119,7 @@ internal sealed record ServiceRoutes
     private static bool AreEqual(RoutedTask left, RoutedTask right) =>
         left.IsReady == right.IsReady && left.Node == right.Node && left.Name == right.Name
         && left.IsTakingOver == right.IsTakingOver && left.IsFallback == right.IsFallback
-        && left.AwaitsMinReady == right.AwaitsMinReady
+        && left.AwaitsMinReady == right.AwaitsMinReady && left.BlocksMetadata == right.BlocksMetadata
         && left.HttpPort == right.HttpPort && left.Revision == right.Revision && left.IsSuspended == right.IsSuspended
         && left.IsDesired == right.IsDesired && left.Aliases.AsSpan().SequenceEqual(right.Aliases.AsSpan())
         && left.Addresses.AsSpan().SequenceEqual(right.Addresses.AsSpan())

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
@@ -83,6 +84,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             IsReady = exposure == Exposure.All,
             AwaitsMinReady = exposure == Exposure.ProxiesOnly,
             IsFallback = _fallbacks.Contains(task.Id),
+            BlocksMetadata = MetadataAccess.IsBlocked(state, task),
             IsSuspended = IsStoppedBySuspension(task), // the proxies skip it
             IsTakingOver = noneIsReady && TaskRouting.IsTakingOver(task), // for use while the managers are unreachable
         };

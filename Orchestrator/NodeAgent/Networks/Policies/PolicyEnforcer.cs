@@ -4,7 +4,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>Enforces the caller allow-lists and bandwidth limits of this node's tasks. Not thread-safe.</summary>
+/// <summary>Enforces the caller allow-lists, bandwidth limits and metadata access of this node's tasks. Not
+/// thread-safe.</summary>
 /// <param name="router">path of the network namespace that routes the traffic of this node's tasks</param>
 internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, ILogger logger)
 {
@@ -12,6 +13,7 @@ internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, 
 
     /// <summary>The nftables rules that were last applied; null if unknown.</summary>
     private CallerFilter? _applied;
+    private MetadataFilter? _appliedMetadata;
     private volatile TaskWithPolicy[] _tasks = [];
     private volatile string _bandwidthError = "";
 
@@ -21,7 +23,9 @@ internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, 
     /// <summary>Whether a view must be saved at once, so that no older policy returns after a reboot.</summary>
     internal static bool HavePoliciesChanged(NetworkView? before, NetworkView after) =>
         after.Services.Any(
-            service => Differ(before?.Services.GetValueOrDefault(service.Key)?.Policy, service.Value.Policy));
+            service => Differ(before?.Services.GetValueOrDefault(service.Key)?.Policy, service.Value.Policy))
+        || after.Tasks.Values.Any(task => task.BlocksMetadata && task.Node == after.Self
+            && before?.Tasks.GetValueOrDefault(task.Id.Value) is { BlocksMetadata: false });
 
     /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
     /// <param name="isUnknown">the router's current rules are unknown, so all are applied again</param>
@@ -30,16 +34,17 @@ internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, 
     {
         if (isUnknown)
         {
-            _applied = null;
+            (_applied, _appliedMetadata) = (null, null);
             _shaper.Invalidate();
         }
         var tasks = TaskWithPolicy.AllOf(desired, [.. _tasks]);
         _tasks = [.. tasks];
         var filter = CallerFilter.Of(desired.View, tasks);
-        var changes = filter.ChangesSince(_applied);
-        _applied = null;
+        var metadata = MetadataFilter.Of(desired);
+        var changes = filter.ChangesSince(_applied) + metadata.ChangesSince(_appliedMetadata);
+        (_applied, _appliedMetadata) = (null, null);
         await tools.NftAsync(router, changes, ct);
-        _applied = filter;
+        (_applied, _appliedMetadata) = (filter, metadata);
     }
 
     /// <exception cref="NetworkException">the task has a bandwidth limit that is not in force</exception>

@@ -10,6 +10,8 @@ internal static class EngineSecurity
         var (host, privileges) = (body.HostConfig!, task.Privileges);
         host.SecurityOpt = Options(task).ToList() is { Count: > 0 } options ? options : null;
         host.Privileged = privileges.Privileged;
+        if (privileges.Runtime.Length > 0)
+            host.Runtime = privileges.Runtime;
         if (task.Pod is { } role)
             host.IpcMode = role.IsPause ? "shareable" : $"container:{role.PauseId}";
         if (task.Pod is { SharesPid: true })

@@ -20,7 +20,7 @@ internal static class InfoReader
             Generic = [.. (info.GenericResources ?? []).Select(Generic).OfType<GenericResource>().Take(MaxResources)],
         },
         EngineLabels = Labels(info),
-        Plugins = Plugins(info.Plugins ?? new Engine.PluginsInfo()),
+        Plugins = Plugins(info),
     };
 
     private static ImmutableSortedDictionary<string, string> Labels(Engine.SystemInfoResponse info)
@@ -48,15 +48,18 @@ internal static class InfoReader
     };
 
     /// <summary>Sorted, so that the node description is stable.</summary>
-    private static ImmutableArray<string> Plugins(Engine.PluginsInfo plugins)
+    private static ImmutableArray<string> Plugins(Engine.SystemInfoResponse info)
     {
+        var plugins = info.Plugins ?? new Engine.PluginsInfo();
         var all = Typed("Volume", plugins.Volume)
             .Concat(Typed("Network", plugins.Network))
             .Concat(Typed("Authorization", plugins.Authorization))
-            .Concat(Typed("Log", plugins.Log));
+            .Concat(Typed("Log", plugins.Log))
+            .Concat(Typed(ContainerRuntimes.PluginType, info.Runtimes?.Keys))
+            .Concat(Typed(ContainerRuntimes.DefaultPluginType, info.DefaultRuntime is [_, ..] name ? [name] : null));
         return [.. all.Distinct().Order(StringComparer.Ordinal)];
     }
 
-    private static IEnumerable<string> Typed(string type, IList<string>? names) =>
+    private static IEnumerable<string> Typed(string type, IEnumerable<string>? names) =>
         (names ?? []).Select(name => $"{type}/{name}");
 }

@@ -51,7 +51,9 @@ public sealed partial class SocketMounts(EngineClient client, TaskSockets socket
         foreach (var mount in container.Mounts ?? [])
             if (sockets.FindServed(mount.Source ?? "") is { } socket
                 && await client.FindContainerAsync(container.ID, ct) is { State.Pid: > 0 and var pid })
-                BindMount.Replace((int)pid, container.ID, socket, mount.Destination, isReadOnly: !mount.RW);
+                BindMount.Replace(
+                    (int)pid, container.ID, sockets.IsOfTask(socket) ? sockets.Listen(socket) : socket,
+                    mount.Destination, isReadOnly: !mount.RW);
     }
 
     [LoggerMessage(LogLevel.Warning,

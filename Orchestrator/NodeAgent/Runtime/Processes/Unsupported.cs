@@ -34,6 +34,7 @@ internal static class Unsupported
     {
         RejectIf(privileges.Privileged, "privileged mode");
         RejectIf(!privileges.Devices.IsEmpty, "device mappings");
+        RejectIf(privileges.Runtime.Length > 0, "a container runtime");
         RejectIf(privileges.HostPid, "a choice of PID namespace");
         RejectIf(profiles?.Seccomp is not null, "seccomp settings");
         RejectIf(profiles?.AppArmor is not null || privileges.AppArmorProfile.Length > 0, "AppArmor settings");

@@ -1,0 +1,27 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The OCI runtimes of Docker engines, which nodes list among their plugins. Pure.</summary>
+public static class ContainerRuntimes
+{
+    public const string PluginType = "Runtime";
+    public const string DefaultPluginType = "DefaultRuntime";
+
+    /// <summary>The runtimes that the spec's containers name.</summary>
+    public static IEnumerable<string> Of(ServiceSpec spec) =>
+        spec.Template.Pod is null && !IsolationOptions.Runtime.IsSet(spec)
+            ? []
+            : spec.ContainerViews().Select(IsolationOptions.Runtime.Of).Where(name => name.Length > 0).Distinct();
+
+    public static bool HasRuntime(this Node node, string name) =>
+        node.Description.Plugins.Contains($"{PluginType}/{name}");
+
+    public static bool HasDefaultRuntime(this Node node, string name) =>
+        node.Description.Plugins.Contains($"{DefaultPluginType}/{name}");
+
+    public static bool IsRuntime(string plugin) => plugin.Split('/')[0] is PluginType or DefaultPluginType;
+
+    public static string InstallAdvice(string name) =>
+        $"add {name} to \"runtimes\" in /etc/docker/daemon.json, and reload the engine";
+}

@@ -1,0 +1,53 @@
+using Orchestrator.Control.Access;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Upgrades;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>Refuses a service that would run less isolated than its spec or Compose file says. A setting that a stored
+/// revision has passes, so that a service stays updatable and can be rolled back. Pure.</summary>
+internal static class IsolationAdmission
+{
+    /// <exception cref="ApiException">a new setting cannot be applied</exception>
+    public static void Admit(StateSnapshot state, Service next)
+    {
+        var stored = state.RevisionsOf(next.Id).Select(revision => revision.Spec);
+        RequireAppliedKeys(state, next.Spec, stored);
+        if (!state.AllowsNewFields() && NeedsUpgradedManagers(next.Spec) && !stored.Any(NeedsUpgradedManagers))
+            throw ApiException.Unavailable(
+                $"service {next.Spec.Name}: an older manager would ignore its runtime, socket mode or "
+                + $"{IsolationOptions.CloudMetadata.Label}: upgrade all managers first", ErrorCodes.UpgradeRequired);
+        foreach (var name in ContainerRuntimes.Of(next.Spec))
+            if (!stored.SelectMany(ContainerRuntimes.Of).Contains(name) && !CanRun(state, next.Spec, name))
+                throw ApiException.Bad($"service {next.Spec.Name}: no eligible node has the runtime {name}: on a node "
+                    + $"for this service, {ContainerRuntimes.InstallAdvice(name)}");
+        if (MetadataAccess.Problem(state, next.Spec) is { } problem
+            && !stored.Any(spec => MetadataAccess.Problem(state, spec) == problem))
+            throw ApiException.Bad(problem);
+    }
+
+    /// <summary>If the constraints exclude all nodes, the service is stopped on purpose, and any node counts.</summary>
+    public static bool CanRun(StateSnapshot state, ServiceSpec spec, string runtime)
+    {
+        var eligible = state.Nodes.Values.Where(node => NodeEligibility.Allows(node, spec)).ToList();
+        return (eligible.Count > 0 ? eligible : state.Nodes.Values).Any(node => node.HasRuntime(runtime));
+    }
+
+    /// <summary>The file of an older service may always have had such keys. Its first deployment records them.
+    /// </summary>
+    private static void RequireAppliedKeys(StateSnapshot state, ServiceSpec spec, IEnumerable<ServiceSpec> stored)
+    {
+        if (UnappliedKeys.Of(spec) is not [_, ..] keys)
+            return;
+        var recorded = stored.SelectMany(UnappliedKeys.Of).ToList();
+        // Until all managers are upgraded, a new service lacks the mark too.
+        var isOlder = !spec.HasSafeDefaults && (stored.Any() || state.AllowsNewFields());
+        if (!(isOlder && recorded.Count == 0) && keys.Except(recorded).ToList() is [_, ..] added)
+            throw ApiException.Bad($"service {spec.Name} would run less isolated than its file says: " + string.Join(
+                "; ", added.Select(key => $"{key} cannot be applied: {UnappliedKeys.AdviceFor(key)}")));
+    }
+
+    private static bool NeedsUpgradedManagers(ServiceSpec spec) => ContainerRuntimes.Of(spec).Any()
+        || DockerSockets.StatesInspect(spec) || IsolationOptions.CloudMetadata.Of(spec) == false;
+}
