@@ -55,7 +55,7 @@ public static class PlainOverlay
         Node[] nodes =
         [
             .. state.Nodes.Values.Where(node =>
-                UsesWire(node) && (!node.Status.HasLeft || node.Description.Hostname == joiningHostname)),
+                IsOnNetwork(node) && (!node.Status.HasLeft || node.Description.Hostname == joiningHostname)),
         ];
         return HasTraffic(nodes) && nodes.Any(node => Allows(node) != true);
     }
@@ -63,11 +63,11 @@ public static class PlainOverlay
     private static bool HasTraffic(Node[] nodes) => nodes.Length > 1 && !nodes.All(HasWireGuard);
 
     /// <summary>Includes nodes that are down, because they may return.</summary>
-    private static IEnumerable<Node> Members(StateSnapshot state) =>
-        state.Nodes.Values.Where(node => UsesWire(node) && !node.Status.HasLeft);
+    private static IEnumerable<Node> Members(StateSnapshot state) => state.Nodes.Values
+        .Where(node => IsOnNetwork(node) && !node.Status.HasLeft).OrderBy(NameOf, StringComparer.Ordinal);
 
     /// <summary>Traffic to or from a loopback address cannot leave its machine.</summary>
-    private static bool UsesWire(Node node)
+    private static bool IsOnNetwork(Node node)
     {
         var text = node.Description.Networking is { DataAddress: [_, ..] stated } ? stated : node.Status.Address;
         return HasNetworks(node) && !(IPAddress.TryParse(text, out var address) && IPAddress.IsLoopback(address));
