@@ -123,6 +123,27 @@ public sealed class PolicyEnforcerTests
             Does.Contain($"{db.Address} : goto to_db").And.Contain("10.0.1.77 : goto to_unlisted"));
     }
 
+    /// <summary>Reads the loaded rules only. No test may send a packet to a metadata address.</summary>
+    [Test]
+    public async Task The_router_lists_the_tasks_that_are_kept_from_metadata_services()
+    {
+        await using var lab = await CreateAsync(hosts: 1);
+        var (db, web) = (await lab.StartAsync(1, "db", "one", "two"), await lab.StartAsync(1, "web", "one"));
+        db.Row = db.Row with { BlocksMetadata = true };
+        await lab.TellAsync();
+        var rules = await ListAsync();
+        foreach (var address in db.Row.Addresses.SelectMany(own => new[] { own.Address, own.Address6 }))
+            Assert.That(rules, Does.Contain(address));
+        Assert.That(rules, Does.Contain("169.254.169.254").And.Contain("fd00:ec2::254").And.Not.Contain(web.Address));
+        Assert.That(await RouterLab.AskAsync(db.Space, web.Address, 80), Does.StartWith("web."), "its other calls");
+
+        (db.Row, web.Row) = (db.Row with { BlocksMetadata = false }, web.Row with { BlocksMetadata = true });
+        await lab.TellAsync();
+        Assert.That(await ListAsync(), Does.Contain(web.Address).And.Not.Contain(db.Address));
+
+        Task<string> ListAsync() => InRouterAsync(lab, "nft", "list", "table", "inet", "sn_metadata");
+    }
+
     [Test]
     public async Task The_networks_of_a_task_share_its_limit_which_changes_and_ends_with_the_task()
     {
