@@ -54,7 +54,7 @@ public sealed class HostSettingsTests
         await OnHostAsync("""
             iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER
             iptables -A DOCKER-USER -d 172.16.0.0/12 -j REJECT
-            ip6tables -A INPUT -p ipv6-icmp -j ACCEPT; ip6tables -P INPUT DROP; ip6tables -A FORWARD -j REJECT
+            ip6tables -A INPUT -p ipv6-icmp -j ACCEPT; ip6tables -A INPUT -j REJECT; ip6tables -A FORWARD -j REJECT
             """);
         var web = await StartAsync();
         Assert.That(await AskBothAsync(), Has.All.EqualTo(Refused));
@@ -67,7 +67,7 @@ public sealed class HostSettingsTests
 
         await OnHostAsync("""
             iptables -I DOCKER-USER -o sn0 -p tcp --dport 8080 -j RETURN
-            ip6tables -I FORWARD -o sn0 -p tcp --dport 8080 -j ACCEPT
+            ip6tables -I INPUT -p tcp --dport 8080 -j ACCEPT
             """);
         Assert.That(await AskBothAsync(), Is.EqualTo(new[] { Answer, "web.11 sees fd02::10" }));
 

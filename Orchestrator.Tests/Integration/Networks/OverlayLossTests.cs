@@ -186,7 +186,7 @@ internal sealed partial class OverlayLossTests
             set -e
             iptables -A INPUT -m state --state ESTABLISHED,RELATED -j ACCEPT
             iptables -A INPUT -i lo -j ACCEPT
-            iptables -A INPUT -p tcp --dport 2377 -j ACCEPT
+            iptables -A INPUT -p tcp -m multiport --dports 2377,8080 -j ACCEPT
             iptables -A INPUT -p udp --dport 4789 -j ACCEPT
             iptables -P INPUT DROP
             iptables -P FORWARD DROP

@@ -44,6 +44,9 @@ internal sealed class RouterLab : IAsyncDisposable
     /// <summary>The nodes' cluster addresses are their IPv6 addresses.</summary>
     internal bool UsesIpv6 { get; set; }
 
+    /// <inheritdoc cref="NetworkUpdate.OpenPorts"/>
+    internal string? OpenPorts { get; set; } = "";
+
     /// <summary>A shell command that runs in each new task's namespace before the task joins its networks.</summary>
     internal string? TaskSetup { get; set; }
 
@@ -102,6 +105,7 @@ internal sealed class RouterLab : IAsyncDisposable
         Complete = true,
         ResultsIn = ++host.Told,
         Self = host.Number,
+        OpenPorts = OpenPorts,
         Nodes =
         [
             .. Hosts.Select(each => new RoutedNode

@@ -10,6 +10,8 @@ public sealed class ClusterUpdateTests
     [TestCase("--strategy binpack", "\"Labels\":{\"a\":\"b\",\"swarmnet.strategy\":\"binpack\"}")]
     [TestCase("--overcommit 0.1", "\"Labels\":{\"a\":\"b\",\"swarmnet.overcommit\":\"0.1\"}")]
     [TestCase("--suspect-after 5s --down-after 90s", "\"Labels\":{\"a\":\"b\",\"swarmnet.down-after\":\"1m30s\",\"swarmnet.suspect-after\":\"5s\"}")]
+    [TestCase("--open-ports 81,80,53/udp", "\"swarmnet.open-ports\":\"80-81/tcp,53/udp\"")]
+    [TestCase("--open-ports none", "\"swarmnet.open-ports\":\"\"")]
     [TestCase("--reschedule-after never", "\"Labels\":{\"a\":\"b\",\"swarmnet.reschedule-after\":\"never\"}")]
     public async Task Only_the_given_settings_change(string line, string labels)
     {
@@ -23,6 +25,7 @@ public sealed class ClusterUpdateTests
 
     [TestCase("", "nothing to change")]
     [TestCase("--strategy best", "best")]
+    [TestCase("--open-ports http", "expected none, or ports such as")]
     [TestCase("--overcommit 10", "expected a number from 0 to 9")]
     [TestCase("--down-after soon", "invalid --down-after: \"soon\" is not a duration")]
     public async Task Invalid_flags_are_rejected_and_no_update_is_sent(string line, string message)

@@ -30,28 +30,19 @@ public sealed class FirewallPlanTests
             "-D FORWARD -o sn0 -j ACCEPT", "-D FORWARD -i sn0 -j ACCEPT",
         }));
 
-    [TestCase("-P INPUT DROP|-P FORWARD DROP", Outbound)]
-    [TestCase("-A INPUT -j REJECT|-A FORWARD -j REJECT", Outbound)]
-    [TestCase("-P INPUT DROP|-P FORWARD ACCEPT", $"{Outbound}|{Drop}")]
-    [TestCase("-P INPUT DROP|-A FORWARD -j ufw6-after-forward", $"{Outbound}|{Drop}")]
-    [TestCase("-P INPUT DROP|-P FORWARD DROP|-A FORWARD -j DOCKER-USER", Ours)]
-    [TestCase("-A INPUT -j ufw6-after-input|-P FORWARD DROP", Ours)]
-    public void IPv6_ports_are_closed_where_INPUT_closes_those_of_the_engine(string owner, string expected)
-    {
-        var listing = owner.Split('|');
-        Assert.That(Plan6(listing).Select(command => command.Split(' ', 4)[3]), Is.EquivalentTo(expected.Split('|')));
-        Assert.That(FirewallPlan.InstallCommands(listing, isIpv6: false, "sn1", innerPort: 0), Has.None.Contains("conntrack"));
-    }
+    [TestCase("-P INPUT DROP|-P FORWARD DROP", ExpectedResult = true)]
+    [TestCase("-A INPUT -j REJECT|-A FORWARD -j REJECT", ExpectedResult = true)]
+    [TestCase("-P INPUT DROP|-P FORWARD DROP|-A FORWARD -j DOCKER-USER", ExpectedResult = false)]
+    [TestCase("-A INPUT -j ufw6-after-input|-P FORWARD DROP", ExpectedResult = false)]
+    public bool IPv6_ports_never_bypass_an_INPUT_chain_that_closes_those_of_the_engine(string owner) =>
+        FirewallPlan.ClosesIpv6(owner.Split('|'));
 
     [Test]
-    public void IPv6_rules_follow_the_policy_and_stay_behind_a_port_that_the_owner_opens()
+    public void The_rules_with_which_an_earlier_release_closed_IPv6_ports_are_replaced()
     {
         const string port = "-o sn0 -p tcp -m tcp --dport 8080 -j ACCEPT";
         string[] closed = [.. Appended($"{port}|{Outbound}|{Drop}")];
-        Assert.That(Plan6(["-P INPUT DROP", "-P FORWARD DROP", .. Appended($"{port}|{Ours}")]),
-            Is.EqualTo(new[] { $"-I FORWARD 2 {Replies}", "-D FORWARD -o sn0 -j ACCEPT" }));
-        Assert.That(Plan6(["-P INPUT DROP", .. closed]), Is.Empty);
-        Assert.That(Plan6(closed),
+        Assert.That(FirewallPlan.InstallCommands(["-P INPUT DROP", .. closed], "sn1", innerPort: 0),
             Is.EqualTo(new[] { "-I FORWARD 2 -o sn0 -j ACCEPT", $"-D FORWARD {Replies}", $"-D FORWARD {Drop}" }));
         Assert.That(FirewallPlan.RemoveCommands(closed, "sn1"), Is.EqualTo(closed[1..].Select(rule => $"-D{rule[2..]}")));
     }
@@ -64,13 +55,11 @@ public sealed class FirewallPlanTests
         const string rule = "OUTPUT -o sn1 -p udp -m udp --dport 4790 -j ACCEPT";
         string[] opened = ["-P OUTPUT DROP", $"-A {rule}"];
 
-        Assert.That(FirewallPlan.InstallCommands(opened[..1], isIpv6: false, "sn1", 4790), Is.EqualTo([$"-I {rule}"]));
-        Assert.That(FirewallPlan.InstallCommands(opened, isIpv6: false, "sn1", 4790), Is.Empty);
+        Assert.That(FirewallPlan.InstallCommands(opened[..1], "sn1", 4790), Is.EqualTo([$"-I {rule}"]));
+        Assert.That(FirewallPlan.InstallCommands(opened, "sn1", 4790), Is.Empty);
         Assert.That(FirewallPlan.RemoveCommands(opened, "sn1"), Is.EqualTo([$"-D {rule}"]));
     }
 
-    private static string[] Plan6(string[] listing) => [.. FirewallPlan.InstallCommands(listing, isIpv6: true, "sn1", innerPort: 0)];
-
     private static string[] Plan(IEnumerable<string> forward) =>
-        [.. FirewallPlan.InstallCommands([.. forward.Select(rule => $"-A FORWARD {rule}")], isIpv6: false, "sn1", innerPort: 0)];
+        [.. FirewallPlan.InstallCommands([.. forward.Select(rule => $"-A FORWARD {rule}")], "sn1", innerPort: 0)];
 }

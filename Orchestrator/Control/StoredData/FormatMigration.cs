@@ -23,6 +23,12 @@ public static class FormatMigration
             var labels = cluster.Spec.Labels.Remove(ServiceOptions.VolumeFailover.Label);
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
         }
+        // Published ports bypassed the hosts' input rules, so no firewall may have a rule for them.
+        if (Introduces(Formats.DataDefaults) && ClusterOpenPorts.InUse(state) is { IsEmpty: false } ports)
+        {
+            var labels = cluster.Spec.Labels.SetItem(LabelNames.OpenPorts, $"{ports}");
+            cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
+        }
         // DataSafety is the format of version 0.4. Services created up to the cutoff time keep running without the
         // Compose keys privileged, devices and pid, which versions 0.1 and 0.2 ignored.
         if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } cutoffTime)

@@ -17,6 +17,7 @@ public static class LabelNames
     // Cluster labels.
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";
+    public const string OpenPorts = "swarmnet.open-ports";
     public const string Overcommit = "swarmnet.overcommit";
     public const string RescheduleAfter = "swarmnet.reschedule-after";
     public const string SuspectAfter = "swarmnet.suspect-after";
@@ -90,7 +91,7 @@ public static class LabelNames
     public const string AttachOption = "swarmnet.attach";
 
     public static ImmutableArray<string> OfCluster { get; } =
-        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, MemoryEviction, UsageWeights];
+        [DownAfter, OpenPorts, Overcommit, RescheduleAfter, SuspectAfter, MemoryEviction, UsageWeights];
 
     public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
 

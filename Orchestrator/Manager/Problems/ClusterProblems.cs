@@ -21,6 +21,7 @@ internal static class ClusterProblems
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
             UpgradeProblems.OfNodes(state), VolumeProblems.Of(state), EncryptionProblems.Of(state),
             IsolationProblems.Of(state),
+            FirewallAdvice.Problems(state),
         ];
         var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();
         return [.. InOrder(ProblemCauses.Link(state, problems))];

@@ -14,6 +14,7 @@ internal enum ProblemKind
     Encryption,
     Proxy,
     Ports,
+    Firewall,
     Service,
     OutOfMemory,
     GracePeriod,

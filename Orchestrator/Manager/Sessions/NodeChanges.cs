@@ -19,6 +19,8 @@ internal static class NodeChanges
             description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
         if (description.Networking is { AllowsPlainOverlay: not null } networking && !state.AllowsNewFields())
             description = description with { Networking = networking with { AllowsPlainOverlay = null } };
+        if (description.Networking is { InputFilters.IsEmpty: false } filtered && !state.AllowsNewFields())
+            description = description with { Networking = filtered with { InputFilters = [] } };
         // The number determines the node's overlay addresses.
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady

@@ -1,10 +1,15 @@
+using Orchestrator.NodeAgent.Networks.Firewall.InputRules;
+
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <param name="View">the cluster's nodes, networks, services and tasks, as the managers sent them</param>
-/// <param name="Published">host ports that are forwarded to this node's tasks</param>
+/// <param name="Published">the host ports of this node's tasks. The engine binds those of a task without addresses
+/// </param>
 internal sealed record DesiredNetworkState(
     NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> PreparedTasks)
 {
+    internal HostFilter Filter { get; init; } = HostFilter.None;
+
     internal bool HasView => View.Self != 0;
 
     /// <summary>Networks that tasks of this node are on, or are about to be.</summary>

@@ -37,19 +37,22 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     }
 
     /// <summary>Ports are published while the container starts or runs, as with ports that Docker binds.</summary>
-    private bool IsPublished(TaskRecord task) =>
-        task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
-        && (HasOverlayAddress(task.Assignment) || NeedsLoopbackRule(task));
+    private bool IsPublished(TaskRecord task) => HasOverlayAddress(task.Assignment)
+        ? task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
+        : HasEnginePorts(task);
 
-    /// <summary>Docker before 28 lets other hosts on the LAN reach a port that it binds on 127.0.0.1. Such a task is
-    /// published with an empty port list, which only installs the host's firewall rules.</summary>
-    private bool NeedsLoopbackRule(TaskRecord task) =>
-        task.Status.Ports.Any(port => port.HostIp.StartsWith("127.", StringComparison.Ordinal)) && hasEngine();
+    /// <summary>The host's rules make the ports that the engine binds obey the firewall, so they are written before the
+    /// container starts. Docker before 28 also needs them to keep neighbours from a port on 127.0.0.1.</summary>
+    private bool HasEnginePorts(TaskRecord task) => task.Status.State <= TaskState.Running
+        && !(task.Assignment.HostPorts.IsEmpty && task.Status.Ports.IsEmpty)
+        && task.Assignment.NodeNetwork != NodeNetworks.Host && hasEngine();
 
     private static PublishedTask Published(TaskRecord task) => new(
         task.TaskId,
         [.. task.Assignment.Networks.Where(joined => joined.Address.Length > 0).Select(TaskNetworks.AddressOf)],
-        HasOverlayAddress(task.Assignment) ? task.Status.Ports : []);
+        HasOverlayAddress(task.Assignment) || !task.Status.Ports.IsEmpty
+            ? task.Status.Ports
+            : [.. task.Assignment.HostPorts.Where(port => port.Published > 0)]);
 
     private static string KeyOf(PublishedTask task) =>
         $"{task.Task} {string.Join(' ', task.Ports.Select(port => $"{port.Protocol}{port.HostIp}:{port.Published}"))}";

@@ -68,6 +68,7 @@ internal sealed class NetworkApplyLoop(
             return hostError;
         if (await new Tunnel(context.Tools, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             context.UpdateStatus(before => before with { PublicKey = key });
+        await maintenance.ReadFirewallAsync(ct); // rules without the host's interfaces would close published ports
         await UseSavedViewAsync(repairs: false, ct);
         return "";
     }

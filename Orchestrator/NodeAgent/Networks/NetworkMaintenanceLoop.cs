@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Networks.Firewall.InputRules;
 using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>Runs <see cref="NetworkMaintenance"/>, the slow work that starting tasks wait for. It also reports the
-/// host's routes, and saves the view of the cluster for use after a reboot.</summary>
+/// host's routes and firewall, and saves the view of the cluster for use after a reboot.</summary>
 internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, TimeProvider time, ILogger logger)
     : IDisposable
 {
@@ -13,7 +14,9 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
 
     private readonly Signal _wake = new(time);
     private readonly ViewFile _viewFile = new(context.Settings);
+    private readonly FirewallWatch _firewall = new(context, time);
     private volatile string _error = "";
+    private volatile bool _watchesFirewall;
 
     /// <summary>Held during each pass.</summary>
     public SemaphoreSlim Lock { get; } = new(1);
@@ -22,6 +25,13 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
     public string Error => _error;
 
     public void Wake() => _wake.Set();
+
+    /// <summary>Reads the host's firewall now, and from then on whenever it changes.</summary>
+    public async Task ReadFirewallAsync(CancellationToken ct)
+    {
+        await _firewall.RefreshAsync(ct);
+        _watchesFirewall = true;
+    }
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -39,6 +49,8 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
                 if (routingChanges.Drain() != 0 || fullCheck)
                     ReportHostRoutes();
                 await MaintainAsync(fullCheck, ct);
+                if (_watchesFirewall)
+                    await _firewall.RefreshAsync(ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -50,7 +62,11 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
         }
     }
 
-    public void Dispose() => Lock.Dispose();
+    public void Dispose()
+    {
+        _firewall.Dispose();
+        Lock.Dispose();
+    }
 
     private void ReportHostRoutes()
     {

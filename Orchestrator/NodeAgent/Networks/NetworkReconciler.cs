@@ -76,9 +76,9 @@ internal sealed class NetworkReconciler : IDisposable
                 await EnsureDevicesAsync(view, ct);
             // Network policies come first, so that each allowed caller is in the allow-lists before it has a route.
             await Policies.FilterAsync(desired, _routing.IsStateUnknown, ct);
-            _hostPorts = _hostPorts.Next(desired.Published);
+            _hostPorts = _hostPorts.Next([.. desired.Published.Where(task => !task.Addresses.IsEmpty)]);
             await RouteAsync(desired, fullCheck, onRouted, ct);
-            await Ports.ApplyAsync(view, _hostPorts, fullCheck, repairsDrift, ct);
+            await Ports.ApplyAsync(desired, _hostPorts, fullCheck, repairsDrift, ct);
             await Devices.RemoveReplacedAddressesAsync(ct);
             if (repairsDrift)
                 _driftRepairs.Complete(CountKernelNotifications());

@@ -12,6 +12,7 @@ internal static class NetworkSupport
         "unshare", "--net", "--", "sh", "-c", """
             ip link add vx0 type vxlan id 1 dstport 4789 || { echo 'VXLAN (module vxlan)' >&2; exit 1; }
             nft -f - || { echo 'the nf_tables modules of Linux 5.10 or later' >&2; exit 1; }
+            nft 'table ip t { chain c { dup to 127.0.0.1; }; }' || { echo 'the module nft_dup_ipv4' >&2; exit 1; }
             echo "$0" | tc -batch - || { echo 'the modules sch_ingress, cls_bpf and act_mirred' >&2; exit 1; }
             """,
         MacRewriter.Redirect,

@@ -16,6 +16,9 @@ internal sealed record NetworkView
 
     internal int DataPort { get; init; } = Defaults.DataPort;
 
+    /// <inheritdoc cref="NetworkUpdate.OpenPorts"/>
+    internal string? OpenPorts { get; init; }
+
     internal ImmutableSortedDictionary<int, RoutedNode> Nodes { get; init; } =
         ImmutableSortedDictionary<int, RoutedNode>.Empty;
 
@@ -52,6 +55,7 @@ internal sealed record NetworkView
             Version = update.ResultsIn,
             Self = update.Self,
             DataPort = update.DataPort,
+            OpenPorts = update.OpenPorts,
             Nodes = before.Nodes.RemoveRange(update.RemovedNodes)
                 .SetItems(update.Nodes.Select(node => KeyValuePair.Create(node.Number, node))),
             Networks = before.Networks.RemoveRange(update.RemovedNetworks.Select(id => id.Value))
@@ -88,6 +92,7 @@ internal sealed record NetworkView
         ResultsIn = Version,
         Self = Self,
         DataPort = DataPort,
+        OpenPorts = OpenPorts,
         Nodes = [.. Nodes.Values],
         Networks = [.. Networks.Values],
         Services = [.. Services.Values],

@@ -204,6 +204,8 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
         return new NetworkDiagnostics
         {
             LacksRules = !hasRules,
+            FilteredPorts = reconciler.Ports.Filtered,
+            InputFilters = Description.InputFilters,
             BandwidthError = reconciler.Policies.BandwidthError,
             DataPort = view.DataPort,
             DeviceMtu = reconciler.Devices.DeviceMtu,

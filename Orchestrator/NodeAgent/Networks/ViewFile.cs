@@ -25,9 +25,9 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
         }
     }
 
-    /// <summary>Whether certificates or gateway rules changed. Unlike task changes, they are saved at once.</summary>
+    /// <summary>Whether certificates or access rules changed. Unlike task changes, they are saved at once.</summary>
     internal bool IsUrgent(NetworkView view) => !ReferenceEquals(view.Certificates, _attempted.Certificates)
-        || !ReferenceEquals(view.Proxy, _attempted.Proxy)
+        || !ReferenceEquals(view.Proxy, _attempted.Proxy) || view.OpenPorts != _attempted.OpenPorts
         || (!ReferenceEquals(view.Services, _attempted.Services) && !HttpOf(view).SequenceEqual(HttpOf(_attempted)));
 
     internal void Save(NetworkView view)

@@ -15,6 +15,7 @@ internal static class ClusterLabels
     private const decimal MaxOvercommit = 9;
 
     private const string UsageWeights = "--usage-weights";
+    private const string OpenPorts = "--open-ports";
     private const string Suspect = "--suspect-after";
     private const string Down = "--down-after";
     private const string Reschedule = "--reschedule-after";
@@ -39,6 +40,8 @@ internal static class ClusterLabels
         Flag.Text(Down, "Heartbeat timeout after which a node is marked down (default: three heartbeats)", "duration"),
         Flag.Text(Reschedule, "Delay before tasks of a down node are replaced, unless their service sets --reschedule "
             + "(default 0s)", "never|duration"),
+        Flag.Text(OpenPorts, "Published ports that bypass the nodes' firewalls, such as 80,9000-9010/udp "
+            + "(default none)", "none|list"),
         Flag.Switch(MemoryEviction, "Evict tasks from nodes under memory pressure (default false)"),
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false)"),
@@ -55,6 +58,8 @@ internal static class ClusterLabels
         ApplyTimeout(cli, spec, Down, LabelNames.DownAfter);
         ApplyTimeout(cli, spec, Reschedule, LabelNames.RescheduleAfter);
         spec.Labels = OptionFlags.Apply(cli, ServiceOptions.VolumeFailover, spec.Labels);
+        if (cli.Text(OpenPorts) is { } ports)
+            SetLabel(spec, LabelNames.OpenPorts, cli.Read(OpenPorts, ports, NormalizePorts));
         if (cli.Has(MemoryEviction))
             SetLabel(spec, LabelNames.MemoryEviction, TextFormat.Bool(cli.IsOn(MemoryEviction)));
     }
@@ -75,6 +80,11 @@ internal static class ClusterLabels
     private static string ValidateWeights(string text) => UsageOptions.ParseWeights(text).Expected is { } expected
         ? throw new FormatException($"expected {expected}")
         : text;
+
+    private static string NormalizePorts(string text) => text == "none"
+        ? ""
+        : Core.Model.PortSet.Parse(text)?.ToString()
+            ?? throw new FormatException("expected none, or ports such as 80,9000-9010/udp");
 
     private static decimal ParseOvercommit(string text) =>
         decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var fraction)

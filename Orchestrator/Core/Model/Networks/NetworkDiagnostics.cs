@@ -11,6 +11,11 @@ public sealed record NetworkDiagnostics
     /// <summary>Why the bandwidth limits of its tasks are not in force; empty if they are.</summary>
     public string BandwidthError { get; init; } = "";
 
+    /// <summary>The published ports to which the host's input rules apply.</summary>
+    public PortSet FilteredPorts { get; init; } = PortSet.Empty;
+
+    public ImmutableArray<InputFilter> InputFilters { get; init; } = [];
+
     /// <summary>UDP port of the traffic between nodes.</summary>
     public int DataPort { get; init; } = Defaults.DataPort;
 

@@ -49,6 +49,10 @@ public sealed record NetworkUpdate : ManagerMessage
 
     [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = []; // IDs of Kubernetes Services
 
+    /// <summary>A <see cref="PortSet"/> of the published ports that bypass the host's input rules. Null means all of
+    /// them: the managers have not yet recorded which ports are in use.</summary>
+    [Key(18)] public string? OpenPorts { get; init; }
+
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
         && RemovedNodes.IsEmpty && RemovedNetworks.IsEmpty && RemovedServices.IsEmpty && RemovedTasks.IsEmpty
         && Proxy is null && Certificates.IsEmpty && RemovedCertificates.IsEmpty && Names.IsEmpty
@@ -340,4 +344,7 @@ public sealed record NodeNetworking
 
     /// <summary>The daemon's setting <c>allow-plain-overlay</c>; null if it is not known.</summary>
     [Key(9)] public bool? AllowsPlainOverlay { get; init; }
+
+    /// <summary>The host's input chains that close ports; empty without a firewall.</summary>
+    [Key(10)] public ImmutableArray<InputFilter> InputFilters { get; init; } = [];
 }

@@ -37,6 +37,8 @@ internal sealed class DoctorEndpoints(ApiContext context)
             var advice = await AdviceAsync(manager, http.RequestAborted);
             findings.AddRange(advice.Where(finding => !known.Contains(finding.Summary)).Select(FindingMapper.ToDto));
         }
+        else if (diagnostics.Networks is { } networks)
+            findings.AddRange(FirewallAdvice.OfWorker(networks).Select(FindingMapper.ToDto));
         var pluginFindings = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
         findings.AddRange(pluginFindings.Select(FindingMapper.ToDto));
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
@@ -74,7 +76,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
         return
         [
             .. HeartbeatDiagnosis.Of(state.Cluster), .. NetworkDiagnosis.Of(state), .. VolumeDiagnosis.Of(state),
-            .. PathDiagnosis.Of(state), .. LabelDiagnosis.Of(state),
+            .. PathDiagnosis.Of(state), .. LabelDiagnosis.Of(state), .. FirewallAdvice.Findings(state),
             .. CaDiagnosis.OfRotation(state), .. await BackupDiagnosis.RunAsync(manager, state, ct),
             .. await DomainDiagnosis.RunAsync(manager, state, state.Services.Values, ct), .. DrainDiagnosis.Of(state),
         ];

@@ -9,6 +9,7 @@ using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Api.Volumes.Paths;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -25,9 +26,9 @@ internal sealed class ServiceOperations(ManagerContext manager)
         var spec = references.Resolve(ServiceSpecMapper.FromDto(body)); // within a stack, NAME may mean STACK_NAME
         spec = spec with { MayFinish = mayFinish };
         var (id, writeWarnings) = await ServiceWrites.CreateAsync(manager, spec, registryAuth ?? "", ct);
-        var mountWarnings = MountWarnings(id, previous: null);
+        var storedWarnings = StoredWarnings(id, previous: null);
         var warnings = Wire.OrNull(
-            [.. SpecWarnings.Of(spec, before) ?? [], .. writeWarnings, .. references.Warnings, .. mountWarnings]);
+            [.. SpecWarnings.Of(spec, before) ?? [], .. writeWarnings, .. references.Warnings, .. storedWarnings]);
         return new() { Id = id.Value, Warnings = warnings };
     }
 
@@ -38,7 +39,11 @@ internal sealed class ServiceOperations(ManagerContext manager)
         var before = manager.State;
         var stored = Lookups.Service(before, target.Name);
         if (options.RollsBack)
-            return await ServiceWrites.RollBackAsync(manager, target, number: null, ct);
+            return
+            [
+                .. await ServiceWrites.RollBackAsync(manager, target, number: null, ct),
+                .. FirewallAdvice.Warnings(manager.State, stored.Id),
+            ];
         var authOf = options.RegistryAuthFor(omitsPod: body.TaskTemplate?.Pod is null);
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(Complete(body, before, stored));
@@ -56,7 +61,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
             .. mayBeDeployment
                 ? MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))
                 : MigrationWarnings.Of(spec, before),
-            .. MountWarnings(stored.Id, stored.Spec),
+            .. StoredWarnings(stored.Id, stored.Spec),
         ];
         return [.. SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before) ?? [], .. warnings];
     }
@@ -97,10 +102,11 @@ internal sealed class ServiceOperations(ManagerContext manager)
         return ServiceSpecMapper.FromDto(body);
     }
 
-    private string[] MountWarnings(ServiceId id, ServiceSpec? previous) =>
+    private string[] StoredWarnings(ServiceId id, ServiceSpec? previous) =>
     [
         .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
         .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous),
+        .. FirewallAdvice.Warnings(manager.State, id),
     ];
 }
 

@@ -38,6 +38,7 @@ internal static class NetworkDiff
         return new NetworkUpdate
         {
             DataPort = now.Routes.DataPort,
+            OpenPorts = now.Routes.OpenPorts,
             Nodes = nodes.Upserted.ToImmutableArray(),
             Networks = networks.Upserted.ToImmutableArray(),
             Services = services.Upserted.ToImmutableArray(),

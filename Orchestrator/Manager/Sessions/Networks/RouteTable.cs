@@ -1,3 +1,4 @@
+using Orchestrator.Control.Networks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -60,6 +61,7 @@ internal sealed record RouteTable
         var nextRoutes = new Routes
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
+            OpenPorts = ClusterOpenPorts.ForNodes(state),
             Nodes = UpdateRows(Routes.Nodes, changes.Nodes, id => ToRouted(state.Node(new(id)))),
             Networks = networks,
             Services = services,

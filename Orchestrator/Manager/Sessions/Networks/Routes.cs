@@ -11,6 +11,9 @@ internal sealed record Routes
     /// <summary>The port for overlay traffic between nodes.</summary>
     public int DataPort { get; init; } = Defaults.DataPort;
 
+    /// <inheritdoc cref="NetworkUpdate.OpenPorts"/>
+    public string? OpenPorts { get; init; }
+
     /// <summary>Keyed by ID, like the other maps.</summary>
     public SortedMap<RoutedNode> Nodes { get; init; } = SortedMap<RoutedNode>.Empty;
 
@@ -35,5 +38,6 @@ internal sealed record Routes
     public bool AreSameAs(Routes other) =>
         DataPort == other.DataPort && ReferenceEquals(Nodes, other.Nodes) && ReferenceEquals(Networks, other.Networks)
         && ReferenceEquals(Services, other.Services) && ReferenceEquals(Containers, other.Containers)
-        && ReferenceEquals(Gateway, other.Gateway) && ReferenceEquals(Names, other.Names);
+        && ReferenceEquals(Gateway, other.Gateway) && ReferenceEquals(Names, other.Names)
+        && OpenPorts == other.OpenPorts;
 }

@@ -37,7 +37,8 @@ internal sealed class SessionNetworks
             var next = new RouteView(table.Routes, table.NetworksFor(self.Id));
             var isFirst = _number == 0;
             var update = GatewayFilter.For(self.Id, _view, next);
-            var mustSend = isFirst || !update.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
+            var mustSend = isFirst || !update.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort
+                || _view.Routes.OpenPorts != next.Routes.OpenPorts;
             (_view, _comparedVersion) = (next, table.Version);
             if (mustSend)
                 _sent.Enqueue(new SentUpdate(++_number, table.Version));

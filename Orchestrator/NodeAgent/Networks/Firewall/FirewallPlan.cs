@@ -15,6 +15,8 @@ internal static partial class FirewallPlan
 
     private const string AcceptOutbound = "-i sn0 -j ACCEPT";
     private const string AcceptInbound = "-o sn0 -j ACCEPT";
+
+    // Only deleted: earlier releases closed IPv6 ports with these.
     private const string AcceptReplies = "-o sn0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT";
     private const string DropInbound = "! -i sn0 -o sn0 -m conntrack --ctstate NEW -j DROP";
 
@@ -26,11 +28,11 @@ internal static partial class FirewallPlan
 
     /// <summary>Inserts missing rules before it deletes misplaced ones, so that no packet is lost.</summary>
     /// <param name="innerPort">UDP port that receives the tunnel's decrypted packets; 0: no tunnel</param>
-    internal static IEnumerable<string> InstallCommands(string[] listing, bool isIpv6, string tunnel, int innerPort)
+    internal static IEnumerable<string> InstallCommands(string[] listing, string tunnel, int innerPort)
     {
         var forward = RulesOf(listing, Forward);
         var position = InsertPosition(forward);
-        var desired = ForwardRules(listing, isIpv6);
+        var desired = MayDrop(listing, Forward) ? AcceptRules : [];
         foreach (var rule in desired.Except(forward.Skip(position)))
             yield return $"-I {Forward} {position + 1} {rule}";
 
@@ -55,27 +57,19 @@ internal static partial class FirewallPlan
         where IsManaged(chain, rule, tunnel)
         select $"-D {chain} {rule}";
 
+    /// <summary>If Docker does not manage ip6tables, its userland proxy serves its IPv6 ports, so an <c>INPUT</c> chain
+    /// that denies by default closes them. On such a host, swarmnet's ports have never bypassed that chain over IPv6.
+    /// </summary>
+    /// <param name="listing">of ip6tables</param>
+    internal static bool ClosesIpv6(string[] listing) =>
+        !RulesOf(listing, Forward).Contains($"-j {DockerUser}") && DeniesByDefault(listing, Input);
+
     private static bool IsManaged(string chain, string rule, string tunnel) => chain switch
     {
         Input or Output => rule.StartsWith(TunnelMatch(chain, tunnel), StringComparison.Ordinal),
         Forward => OwnRules.Contains(rule),
         _ => AcceptRules.Contains(rule),
     };
-
-    /// <summary>
-    /// Normally accepts all overlay traffic. However, if Docker does not manage ip6tables, its userland proxy serves
-    /// its IPv6 ports, so an <c>INPUT</c> chain that denies by default closes them. On such a host, swarmnet's
-    /// published IPv6 ports stay closed too, until an administrator's <c>FORWARD</c> rule accepts them.
-    /// </summary>
-    private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
-    {
-        var isDockerManaged = RulesOf(listing, Forward).Contains($"-j {DockerUser}");
-        var keepsPortsClosed = isIpv6 && !isDockerManaged && DeniesByDefault(listing, Input);
-        if (!keepsPortsClosed)
-            return MayDrop(listing, Forward) ? AcceptRules : [];
-        ImmutableArray<string> outboundOnly = [AcceptOutbound, AcceptReplies];
-        return DeniesByDefault(listing, Forward) ? outboundOnly : outboundOnly.Add(DropInbound);
-    }
 
     /// <summary>ufw's chains exist even if it allows everything, so only the policy or a catch-all counts.</summary>
     private static bool DeniesByDefault(string[] listing, string chain) =>

@@ -25,30 +25,44 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
             await ApplyAsync(Plan, ct);
         }
 
-        IEnumerable<string> Plan(string program, string[] listing) => OpenCommands(program, listing, view);
+        IEnumerable<string> Plan(string[] listing) => OpenCommands(listing, view);
     }
 
     internal async Task<bool> IsOpenAsync(NetworkView view, CancellationToken ct)
     {
         foreach (var program in InstalledPrograms())
-            if (OpenCommands(program, await RulesAsync(program, ct), view).Any())
+            if (OpenCommands(await RulesAsync(program, ct), view).Any())
                 return false;
         return true;
     }
 
-    internal Task CloseAsync(CancellationToken ct) =>
-        ApplyAsync((_, listing) => FirewallPlan.RemoveCommands(listing, settings.TunnelDevice), ct);
-
-    private IEnumerable<string> OpenCommands(string program, string[] listing, NetworkView view)
+    /// <returns>the lines of <c>iptables -S</c>; null if the program is missing or fails</returns>
+    internal async Task<string[]?> TryListAsync(bool isIpv6, CancellationToken ct)
     {
-        var innerPort = DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
-        return FirewallPlan.InstallCommands(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
+        try
+        {
+            var program = InstalledPrograms().FirstOrDefault(name => (name == Ipv6Program) == isIpv6);
+            return program is null ? null : await RulesAsync(program, ct);
+        }
+        catch (NetworkException)
+        {
+            return null; // OpenAsync reports the failure
+        }
     }
 
-    private async Task ApplyAsync(Func<string, string[], IEnumerable<string>> plan, CancellationToken ct)
+    internal Task CloseAsync(CancellationToken ct) =>
+        ApplyAsync(listing => FirewallPlan.RemoveCommands(listing, settings.TunnelDevice), ct);
+
+    private IEnumerable<string> OpenCommands(string[] listing, NetworkView view)
+    {
+        var innerPort = DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
+        return FirewallPlan.InstallCommands(listing, settings.TunnelDevice, innerPort);
+    }
+
+    private async Task ApplyAsync(Func<string[], IEnumerable<string>> plan, CancellationToken ct)
     {
         foreach (var program in InstalledPrograms())
-            foreach (var command in plan(program, await RulesAsync(program, ct)))
+            foreach (var command in plan(await RulesAsync(program, ct)))
                 await tools.RunAsync(settings.HostNetns, [program, "-w", .. command.Split(' ')], ct);
     }
 

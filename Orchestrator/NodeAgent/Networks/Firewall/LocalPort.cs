@@ -83,7 +83,7 @@ internal sealed record LocalPortPlan(
         return routerIpByHostIp;
     }
 
-    private static LocalPortKey KeyOf(PortConfig port) => new(port.Protocol, AddressOf(port), port.Published);
+    internal static LocalPortKey KeyOf(PortConfig port) => new(port.Protocol, AddressOf(port), port.Published);
 
     /// <returns>null: all addresses</returns>
     private static IPAddress? AddressOf(PortConfig port) =>

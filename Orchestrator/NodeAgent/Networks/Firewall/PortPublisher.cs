@@ -1,5 +1,7 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Firewall.InputRules;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
@@ -15,6 +17,7 @@ internal sealed partial class PortPublisher(
 
     private readonly PortReserver _reserver = new(settings.HostNetns);
     private readonly HostUdpFlows _udpFlows = new(tools, settings);
+    private readonly Reinjection _reinjection = new(tools, settings.HostNetns);
 
     private string _writtenRules = "";
 
@@ -24,13 +27,17 @@ internal sealed partial class PortPublisher(
     /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
     internal ImmutableArray<string> Conflicts { get; private set; } = [];
 
+    /// <summary>The published ports to which the host's input rules apply.</summary>
+    internal PortSet Filtered { get; private set; } = PortSet.Empty;
+
     internal void Invalidate() => _expectedListing = "";
 
     /// <param name="fullCheck">look up again which programs hold ports</param>
     /// <param name="repairsDrift">restore the rules if another program has changed them</param>
     internal async Task ApplyAsync(
-        NetworkView view, LocalPortPlan hostPorts, bool fullCheck, bool repairsDrift, CancellationToken ct)
+        DesiredNetworkState desired, LocalPortPlan hostPorts, bool fullCheck, bool repairsDrift, CancellationToken ct)
     {
+        var view = desired.View;
         var published = PublishedPorts(view, hostPorts);
         var taken = _reserver.Reserve(published, refresh: fullCheck);
         var resolverPorts = published.SelectMany(PortReserver.ResolverPortsOf).ToHashSet(); // left to the host's DNS
@@ -41,7 +48,15 @@ internal sealed partial class PortPublisher(
         // A port that is taken only on some addresses is still forwarded on the others.
         LocalPortKey[] exemptions = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
         var forwarded = published.Except(taken.Keys).ToHashSet();
-        var rules = HostRules.Render(view, forwarded, hostPorts.Ports, exemptions, uplink);
+        // One transaction, so that no port is ever forwarded without its gate.
+        var rules = HostRules.Render(view, forwarded, hostPorts.Ports, exemptions, uplink) + InputGate.Render(
+            [.. forwarded, .. EnginePorts(desired)], exemptions, OpenPorts(view), desired.Filter, settings.HasIpv6);
+        await _reinjection.ApplyAsync(desired.Filter.Devices, repairsDrift, ct);
+        Filtered = PortSet.UnionOf(
+                from port in forwarded.Concat(EnginePorts(desired))
+                where port.Address is null || !IPAddress.IsLoopback(port.Address)
+                select PortSet.Of(port.Protocol, port.Number, port.Number))
+            .Except(OpenPorts(view));
         var areWritten = rules == _writtenRules && _expectedListing.Length > 0;
         if (areWritten && (!repairsDrift || await AreRulesIntactAsync(ct)))
             return;
@@ -61,7 +76,8 @@ internal sealed partial class PortPublisher(
     internal async Task RemoveForwardingAsync(CancellationToken ct)
     {
         await new HostForwarding(tools, settings).RestoreAsync(ct);
-        await tools.NftAsync(settings.HostNetns, Nftables.DeleteTable(HostRules.Table), ct);
+        await tools.NftAsync(settings.HostNetns, string.Concat(Tables().Select(Nftables.DeleteTable)), ct);
+        await _reinjection.RemoveAsync(ct);
     }
 
     public void Dispose() => _reserver.Dispose();
@@ -74,6 +90,16 @@ internal sealed partial class PortPublisher(
         .. ProxyRules.GatewayPorts(view).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)),
         .. hostPorts.Ports.Select(port => port.Key),
     ];
+
+    /// <summary>The host-mode ports of tasks that are on no overlay network, which the engine translates.</summary>
+    private static IEnumerable<LocalPortKey> EnginePorts(DesiredNetworkState desired) =>
+        desired.Published.Where(task => task.Addresses.IsEmpty).SelectMany(task => task.Ports)
+            .Select(LocalPortPlan.KeyOf);
+
+    private static PortSet OpenPorts(NetworkView view) =>
+        view.OpenPorts is { } text ? PortSet.Parse(text) ?? PortSet.Empty : PortSet.All;
+
+    private IEnumerable<string> Tables() => InputGate.Tables(settings.HasIpv6).Prepend(HostRules.Table);
 
     private async Task ResetUdpFlowsAsync(
         HashSet<LocalPortKey> forwarded, LocalPortKey[] exemptions, bool rulesWereLost, CancellationToken ct)
@@ -88,10 +114,13 @@ internal sealed partial class PortPublisher(
         }
     }
 
-    /// <returns>empty if the table does not exist</returns>
-    private async Task<string> ListRulesAsync(CancellationToken ct) =>
-        await tools.TryRunAsync(settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct)
-        ?? "";
+    /// <returns>empty if a table does not exist</returns>
+    private async Task<string> ListRulesAsync(CancellationToken ct)
+    {
+        var listings = await Task.WhenAll(Tables().Select(
+            table => tools.TryRunAsync(settings.HostNetns, ["nft", "list", "table", .. table.Split(' ')], "", ct)));
+        return listings.Contains(null) ? "" : string.Concat(listings);
+    }
 
     [LoggerMessage(LogLevel.Warning, "Restored the rules for published ports, which were removed externally")]
     private static partial void LogRulesRestored(ILogger logger);

@@ -6,6 +6,11 @@ namespace Orchestrator.NodeAgent.Networks.Linux;
 /// <summary>A network device of the host, parsed from <c>ip -j addr show</c>.</summary>
 internal sealed record HostDevice(string Name, int Mtu, ImmutableArray<IPAddress> Addresses)
 {
+    internal int Index { get; init; }
+
+    /// <summary>It is a port of a bridge or a bond, which receives its packets.</summary>
+    internal bool HasMaster { get; init; }
+
     internal static async Task<ImmutableArray<HostDevice>> ListAsync(
         NetworkTools tools, string netns, CancellationToken ct)
     {
@@ -18,6 +23,10 @@ internal sealed record HostDevice(string Name, int Mtu, ImmutableArray<IPAddress
         var addresses = device.GetProperty("addr_info").EnumerateArray()
             .Where(info => info.TryGetProperty("local", out _))
             .Select(info => IPAddress.Parse(info.GetProperty("local").GetString()!));
-        return new(device.GetProperty("ifname").GetString()!, device.GetProperty("mtu").GetInt32(), [.. addresses]);
+        return new(device.GetProperty("ifname").GetString()!, device.GetProperty("mtu").GetInt32(), [.. addresses])
+        {
+            Index = device.GetProperty("ifindex").GetInt32(),
+            HasMaster = device.TryGetProperty("master", out _),
+        };
     }
 }
