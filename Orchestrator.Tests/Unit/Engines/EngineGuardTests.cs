@@ -18,6 +18,7 @@ public sealed class EngineGuardTests(bool isWorker)
     private ApiHost _host = null!;
     private FakeEngine _engine = null!;
     private JsonNode? _created;
+    private string _anonymous = "";
 
     private IEnumerable<string> Removals => _engine.Requests
         .Where(request => request.StartsWith("DELETE", StringComparison.Ordinal) || request.Contains("/prune", StringComparison.Ordinal))
@@ -26,6 +27,7 @@ public sealed class EngineGuardTests(bool isWorker)
     [SetUp]
     public async Task StartAsync()
     {
+        _anonymous = "";
         _engine = await FakeEngine.StartAsync(RespondAsync);
         _host = await ApiHost.StartManagerAsync();
         _host.Node.EngineSocket = _engine.Socket;
@@ -83,6 +85,18 @@ public sealed class EngineGuardTests(bool isWorker)
         Assert.That(string.Join(' ', Removals), Is.EqualTo(deleted), response.Body);
     }
 
+    [Test]
+    public async Task A_kept_image_volume_is_pruned_only_with_named_volumes([Values] bool includesNamed)
+    {
+        var (kept, junk) = (new string('a', 64), new string('b', 64));
+        _anonymous = $$"""{"Name":"{{kept}}","Driver":"local"},{"Name":"{{junk}}","Driver":"local"},""";
+        var copy = new Volume { Id = "fedcba0987654321", Name = "removed.data-1", EngineName = kept, NodeId = FakeNode.Id, Hostname = "manager1" };
+        await _host.ApplyAsync(Change.Create(copy));
+        await _host.SendAsync("POST", $$"""/volumes/prune?filters={"all":["{{includesNamed}}"],"node":["manager1"]}""");
+        Assert.That(Removals, Does.Contain(junk));
+        Assert.That(Removals.Contains(kept), Is.EqualTo(includesNamed));
+    }
+
     [TestCase("DELETE", "/volumes/junk")]
     [TestCase("POST", """/volumes/prune?filters={"all":["true"]}""")]
     public async Task A_worker_reports_the_records_of_deleted_volumes(string method, string path)
@@ -138,7 +152,7 @@ public sealed class EngineGuardTests(bool isWorker)
         await http.Json(path switch
         {
             ["volumes"] => $$"""
-                {"Volumes":[{"Name":"{{Copy}}","Driver":"local"},{"Name":"junk","Driver":"local"},
+                {"Volumes":[{{_anonymous}}{"Name":"{{Copy}}","Driver":"local"},{"Name":"junk","Driver":"local"},
                   {"Name":"kept","Driver":"local","Labels":{"keep":""} },{"Name":"nfs","Driver":"local","Options":{"type":"nfs"} }]}
                 """,
             ["volumes", var name] => $$"""{"Name":"{{name}}"}""",

@@ -20,13 +20,17 @@ public static class EngineUses
     {
         var inUse = new InUse(state);
         var references = request.IsForced ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
+        // A kept image volume has a name in the cluster, although Docker counts it as anonymous.
+        var named = request.KeepsNamedVolumes ? state.VolumesOn(node.Id) : [];
         return new EngineUse
         {
             KeptVolumes = StringMap.Empty.SetItems(
                 from volumeToRemove in request.RemovedVolumes
                 let reasonToKeep = references.RejectionFor(node, volumeToRemove)
                 where reasonToKeep is not null
-                select KeyValuePair.Create(volumeToRemove, reasonToKeep)),
+                select KeyValuePair.Create(volumeToRemove, reasonToKeep)).SetItems(
+                from copy in named.IntersectBy(request.RemovedVolumes, copy => copy.EngineName)
+                select KeyValuePair.Create(copy.EngineName, $"it has the data of volume {copy.DisplayName}")),
             Images = request.RemovesImages ? [.. inUse.Images()] : [],
             IdleImages = request.RemovesImages ? [.. IdleImages(state)] : [],
             Mounts = [.. request.MountedVolumes.Select(name => CurrentCopies.On(state, node.Id, name))],

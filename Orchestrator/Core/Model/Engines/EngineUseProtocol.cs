@@ -20,6 +20,9 @@ public sealed record EngineUseRequest
     /// <summary>Requests <see cref="EngineUse.VolumeRecords"/>.</summary>
     [Key(4)] public bool ListsVolumeRecords { get; init; }
 
+    /// <summary>The request is a prune that keeps named volumes.</summary>
+    [Key(5)] public bool KeepsNamedVolumes { get; init; }
+
     public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;
 }
 

@@ -25,8 +25,8 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     /// <returns>the reason why each volume must not be deleted, by volume name</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
-        IEnumerable<string> names, CancellationToken ct) =>
-        (await QueryUseAsync(EngineUses.ForRemoval(names), ct)).KeptVolumes;
+        IEnumerable<string> names, bool includesNamed, CancellationToken ct) =>
+        (await QueryUseAsync(EngineUses.ForRemoval(names) with { KeepsNamedVolumes = !includesNamed }, ct)).KeptVolumes;
 
     /// <inheritdoc cref="EngineUse.VolumeRecords"/>
     public async Task<IReadOnlyDictionary<string, string>> VolumeRecordsAsync(CancellationToken ct) =>

@@ -54,7 +54,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var includesNamed = IncludesNamedVolumes(http);
         var listed = (await engine.GetAsync("/volumes", _ct)).Field("Volumes").Items()
             .Where(volume => includesNamed || VolumeInventory.IsAnonymous(volume.Text("Name"))).ToArray();
-        var usedByCluster = await _guard.KeptVolumesAsync(listed.Select(volume => volume.Text("Name")), _ct);
+        var usedByCluster =
+            await _guard.KeptVolumesAsync(listed.Select(volume => volume.Text("Name")), includesNamed, _ct);
         if (usedByCluster.Count == 0)
             return null;
         var filter = FilterOf("all");
@@ -67,7 +68,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var deleted = new List<string>();
         // Check each volume again: a service that uses it may have been created in the meantime.
         foreach (var name in names)
-            if ((await _guard.KeptVolumesAsync([name], _ct)).Count == 0
+            if ((await _guard.KeptVolumesAsync([name], includesNamed, _ct)).Count == 0
                 && await TryDeleteAsync($"/volumes/{Uri.EscapeDataString(name)}") is not null)
                 deleted.Add(name);
         return new JsonObject
