@@ -44,8 +44,7 @@ internal sealed class ImageVolumeObservationTests
         Assert.That(shell.ExitCode, Is.Zero);
 
         var check = new VolumeWriteCheck(Volume, createdAt, startedAt, ["conf/d/app.ini"]);
-        Assert.That((check.IsWritten(), check.HasImageFiles()), Is.EqualTo((isWritten, true)));
-        Assert.That(new VolumeWriteCheck(Volume, createdAt, createdAt.AddDays(-1), []).HasImageFiles(), Is.False);
+        Assert.That(check.IsWritten(), Is.EqualTo(isWritten));
     }
 
     [Test]

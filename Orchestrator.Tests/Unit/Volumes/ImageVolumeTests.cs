@@ -8,6 +8,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
@@ -29,7 +30,6 @@ internal sealed class ImageVolumeTests
     private readonly Dictionary<TaskId, string> _mounted = [];
     private readonly HashSet<string> _written = [];
     private bool _isDatabase;
-    private bool _hasImageFiles;
     private bool _writesWhenStopped;
     private ServiceId _app;
 
@@ -146,12 +146,29 @@ internal sealed class ImageVolumeTests
     }
 
     [TestCase(false), TestCase(true)]
-    public void An_update_says_if_the_kept_volume_hides_files_of_the_new_image(bool hasImageFiles)
+    public void An_update_says_that_a_new_image_does_not_replace_the_kept_files_of_an_application(bool isDatabase)
     {
-        _hasImageFiles = hasImageFiles;
+        _isDatabase = isDatabase;
         CreateAndWrite();
 
-        Assert.That(WarningsOf(container => container with { Image = "app:2" }).Any(text => text.Contains("mount an unnamed volume")), Is.EqualTo(hasImageFiles));
+        Assert.That(WarningsOf(container => container with { Image = "app:2" }).Any(text => text.Contains("mount an unnamed volume")), Is.EqualTo(!isDatabase));
+    }
+
+    [TestCase(MountType.Volume, "new", true, 1, true), TestCase(MountType.Bind, "/srv/db", true, 1, true)]
+    [TestCase(MountType.Volume, "app.data-1", true, 1, false), TestCase(MountType.Volume, "app.data-{{.Task.Slot}}", true, 1, false)]
+    [TestCase(MountType.Volume, "", true, 1, false), TestCase(MountType.Tmpfs, "", true, 1, false)]
+    [TestCase(MountType.Volume, "new", false, 1, false), TestCase(MountType.Volume, "new", true, 0, false)]
+    public void A_running_database_does_not_switch_to_a_new_mount(MountType type, string source, bool isDatabase, int replicas, bool isRefused)
+    {
+        _isDatabase = isDatabase;
+        CreateAndWrite();
+        Cluster.Update(_app, spec => spec with { Mode = spec.Mode with { Replicas = (uint)replicas } });
+        Cluster.Run();
+        var old = State.Service(_app)!;
+        var next = old with { Spec = VolumeCluster.Mounting(old.Spec, new Mount { Type = type, Source = source, Target = "/data" }) };
+
+        Assert.That(() => WriteAdmission.AdmitServices(State, [Change.Update(next)]),
+            isRefused ? Throws.Exception.Message.Contains("has its database in volume app.data-1") : Throws.Nothing);
     }
 
     [Test]
@@ -636,6 +653,6 @@ internal sealed class ImageVolumeTests
             return [];
         if (_writesWhenStopped && state.IsTerminal())
             _written.Add(anonymous);
-        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase, HasImageFiles = _hasImageFiles }];
+        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase }];
     }
 }

@@ -19,11 +19,6 @@ internal sealed class VolumeWriteCheck(
     /// <summary>Ends at the first change. What cannot be read may be data, so it counts as written.</summary>
     public bool IsWritten() => FileErrors.OrElse(() => IsWritten(directory), true);
 
-    /// <summary>Whether the volume's top directory has an entry that is older than the container's start.</summary>
-    public bool HasImageFiles() => FileErrors.OrElse(
-        () => Directory.EnumerateFileSystemEntries(directory).Any(path => StatusOf(path) is { } found && !IsNew(found)),
-        false);
-
     private bool IsWritten(string path)
     {
         if (StatusOf(path) is not { } status)

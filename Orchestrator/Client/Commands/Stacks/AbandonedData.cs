@@ -90,6 +90,7 @@ internal sealed class AbandonedData(Invocation cli, StackPlan plan, StackChanges
             string.Join('\n', losses.Select(loss => loss.Text)),
             isAdded
                 ? $"Copy out the data that you need, with a dump or swarmnet cp. Then run {remove}, and deploy again."
-                : $"Add the key again, or its file with -c. To start empty and keep the volumes, first run: {remove}");
+                : $"Add the key again, or its file with -c. To start empty, delete those volumes with swarmnet "
+                    + $"volume rm after you run: {remove}");
     }
 }

@@ -58,11 +58,7 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
                 tracked.StartedAt = startedAt;
                 tracked.Checks = located.ConvertAll(
                     item => new VolumeWriteCheck(item.Directory, details.Created, startedAt, item.MountPoints));
-                tracked.Volumes =
-                [
-                    .. located.Zip(
-                        tracked.Checks, (item, check) => item.Volume with { HasImageFiles = check.HasImageFiles() }),
-                ];
+                tracked.Volumes = [.. located.Select(item => item.Volume)];
             }
             Check(tracked);
         }

@@ -1,0 +1,42 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>Keeps a running database from starting empty because a volume or folder is first mounted where it has
+/// written to its image's volume. Nothing is copied to such a mount. Pure.</summary>
+internal static class CoveredDatabases
+{
+    /// <param name="state">before the service is stored</param>
+    /// <returns>null if the update is allowed</returns>
+    public static string? Problem(StateSnapshot state, Service next)
+    {
+        if (state.Volumes.IsEmpty || state.Service(next.Id) is not { } old || !DataDefaults.ApplyTo(next.Spec)
+            || !state.ActiveTasksOf(old.Id).Any())
+            return null;
+        var covered =
+            from copy in KeptVolumes.Of(state, old.Spec)
+            where copy.Owner!.IsDatabase
+            from mount in MountsAt(next.Spec, copy.Owner!)
+            where MayBeEmpty(state, next, mount, copy.Owner!) && !WasMounted(state, old, mount, copy.Owner!)
+            select $"{next.Spec.Name} has its database in volume {copy.DisplayName}, and would start without it on "
+                + $"{mount.Source}. To keep the data, mount that volume at {copy.Owner!.Path}; in a Compose file, as "
+                + $"an external volume with that name. To use {mount.Source}, first run swarmnet service scale "
+                + $"{next.Spec.Name}=0{Namespaces.Flag(next.Namespace)}";
+        return covered.FirstOrDefault();
+    }
+
+    private static IEnumerable<Mount> MountsAt(ServiceSpec spec, ImageVolumeOwner owner) =>
+        (KeptVolumes.ContainerOf(spec.Template, owner)?.Mounts ?? [])
+        .Where(mount => MountSources.Normalize(mount.Target) == owner.Path);
+
+    /// <summary>A tmpfs and a volume without a name state that the data is disposable.</summary>
+    private static bool MayBeEmpty(StateSnapshot state, Service next, Mount mount, ImageVolumeOwner owner) =>
+        mount.Type == MountType.Bind || VolumeMounts.Of(next.Spec, next.Id, owner.Slot)
+            .Any(used => used.Mount == mount && VolumeWarnings.IsOnNoNode(state, used.Name));
+
+    /// <summary>As in a rollback.</summary>
+    private static bool WasMounted(StateSnapshot state, Service old, Mount mount, ImageVolumeOwner owner) =>
+        state.RevisionsOf(old.Id).SelectMany(revision => MountsAt(revision.Spec, owner))
+            .Any(earlier => earlier.Source == mount.Source);
+}
