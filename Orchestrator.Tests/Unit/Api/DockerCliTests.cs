@@ -142,10 +142,11 @@ public sealed class DockerCliTests
     }
 
     [Test]
-    public async Task An_unknown_option_is_printed_as_a_warning()
+    public async Task An_unknown_option_is_refused_with_the_nearest_name()
     {
         var created = await RunAsync("service", "create", "-d", "--no-resolve-image", "--name", "web", "-l", "swarmnet.exclusiv=true", "app:1");
         Assert.That(created!.Error, Does.Contain("Did you mean swarmnet.exclusive?"));
+        await OkAsync("service", "create", "-d", "--no-resolve-image", "--name", "web", "app:1");
         var updated = await RunAsync("service", "update", "-d", "--label-add", "swarmnet.priorty=1", "web");
         Assert.That(updated!.Error, Does.Contain("Did you mean swarmnet.priority?"));
     }

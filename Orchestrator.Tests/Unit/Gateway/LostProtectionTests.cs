@@ -8,7 +8,7 @@ internal sealed class LostProtectionTests : RouteFixture
     [Test]
     public async Task An_access_rule_in_a_container_label_is_refused() => Assert.That(
         await RefusalAsync(Create("web", "--domain staff.test --container-label swarmnet.domain.allow-ip=192.0.2.0/24")),
-        Does.Contain("no effect as a container label"));
+        Does.Contain("container label swarmnet.domain.allow-ip has no effect"));
 
     [Test]
     public async Task A_renamed_host_names_the_rule_that_it_lacks()

@@ -1,6 +1,9 @@
 using System.Text;
+using Orchestrator.Client.CommandLine;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Stacks;
 
 namespace Orchestrator.Tests.Unit.Gateway;
 
@@ -33,7 +36,9 @@ internal abstract class RouteFixture
         }));
     }
 
-    protected Task<CliOutcome> RunAsync(string line) => CliRun.RunAsync(["-H", Address, .. line.Split(' ')]);
+    /// <param name="line">^ stands for a space within an argument</param>
+    protected Task<CliOutcome> RunAsync(string line) =>
+        CliRun.RunAsync(["-H", Address, .. line.Split(' ').Select(word => word.Replace('^', ' '))]);
 
     protected async Task<CliOutcome> SucceedAsync(string line)
     {
@@ -59,6 +64,32 @@ internal abstract class RouteFixture
 
     protected async Task CreateSecretAsync(string name, string text) =>
         TestUsers.Expect(201, await Host.PostAsync("/secrets/create", SecretBody(name, text)));
+
+    /// <summary>Makes the service one of an earlier release, which stored labels without today's checks.</summary>
+    protected Task StoreLabelsAsync(string name, params string[] labels)
+    {
+        var old = Host.State.ServiceNamed(name)!;
+        var added = labels.Select(label => label.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]));
+        var next = old with { Spec = old.Spec with { Labels = old.Spec.Labels.SetItems(added), HasSafeDefaults = false } };
+        return Host.ApplyAsync([.. Revisions.AddNext(Host.State, old, next, UpdateState.Updating, "", ApiHost.Now().CreatedAt)]);
+    }
+
+    /// <returns>the JSON of the problems of that kind; empty if there are none</returns>
+    protected async Task<string> ProblemsAsync(string kind) => string.Concat(
+        from problem in (await Host.GetAsync("/swarmnet/v1/problems")).Json.AsArray()
+        where (string?)problem!["Kind"] == kind
+        select string.Join(' ', problem!.AsObject().Select(field => field.Value?.ToString())));
+
+    /// <returns>the standard error. A refused deployment must have changed nothing</returns>
+    protected async Task<string> DeployFileAsync(string compose, int exitCode = ExitCode.Ok, string stack = "shop")
+    {
+        var before = Host.State.Index;
+        var outcome = await new StackFolder(Address, compose).RunAsync($"deploy -d --prune --resolve-image never {stack}");
+        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode), outcome.Error);
+        if (exitCode != ExitCode.Ok)
+            Assert.That(Host.State.Index, Is.EqualTo(before));
+        return outcome.Error;
+    }
 
     protected string? LabelOf(string service, string label) =>
         Host.State.ServiceNamed(service)!.Spec.Labels.GetValueOrDefault($"swarmnet.{label}");

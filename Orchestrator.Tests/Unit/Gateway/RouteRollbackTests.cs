@@ -1,4 +1,3 @@
-using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Stacks;
 
 namespace Orchestrator.Tests.Unit.Gateway;
@@ -76,17 +75,6 @@ internal sealed class RouteRollbackTests : RouteFixture
         var current = Host.State.SecretNamed("shop_users")!.Id;
         Assert.That((await SucceedAsync("stack rollback -d --to 1 shop")).Error, Does.Contain("swarmnet secret rollback shop_users"));
         Assert.That(Host.State.SecretNamed("shop_users")!.Id, Is.EqualTo(current));
-    }
-
-    [TestCase("--domain-option-add=a.test/api/admin basic-auth=all", "a.test/api/admin")]
-    [TestCase("--domain-basic-auth=all", "a.test/api")]
-    public async Task A_login_warns_once_about_the_paths_that_another_service_gets(string flags, string path)
-    {
-        await SucceedAsync(Create("web", "--domain a.test"));
-        await SucceedAsync(Create("api", "--domain a.test/api"));
-        var outcome = await CliRun.RunAsync(["-H", Address, "service", "update", "-d", flags, "web"]);
-        Assert.That(outcome.Error, Does.Contain($"the login of web does not protect {path}: "));
-        Assert.That((await SucceedAsync(Update("web", Release))).Error, Does.Not.Contain("does not protect"));
     }
 
     [Test]

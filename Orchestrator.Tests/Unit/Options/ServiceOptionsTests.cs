@@ -114,19 +114,19 @@ public sealed class ServiceOptionsTests
             }
     }
 
-    [TestCase("exclusiv=true", "", "unknown service label swarmnet.exclusiv has no effect. Did you mean swarmnet.exclusive?")]
-    [TestCase("timezone=UTC", "", "unknown service label swarmnet.timezone has no effect. Did you mean swarmnet.schedule.timezone?")]
-    [TestCase("owner=ann", "", "unknown service label swarmnet.owner has no effect")]
-    [TestCase("", "afinities=[]", "unknown container label swarmnet.afinities has no effect. Did you mean swarmnet.affinities?")]
+    [TestCase("exclusiv=true", "", "unknown service label swarmnet.exclusiv. Did you mean swarmnet.exclusive?")]
+    [TestCase("timezone=UTC", "", "unknown service label swarmnet.timezone. Did you mean swarmnet.schedule.timezone?")]
+    [TestCase("owner=ann", "", "unknown service label swarmnet.owner: remove it, or give it a prefix other than swarmnet")]
+    [TestCase("", "afinities=[]", "unknown container label swarmnet.afinities. Did you mean swarmnet.affinities?")]
     [TestCase("", "exclusive=true", "container label swarmnet.exclusive has no effect: set it as a service label (--label, or deploy.labels in a Compose file)")]
     [TestCase("down-after=9s", "", "service label swarmnet.down-after has no effect: set it as a cluster label")]
     [TestCase("slots=1", "", "service label swarmnet.slots has no effect: set it as a node label")]
-    public void A_label_without_effect_gets_a_warning(string service, string container, string warning) =>
-        Assert.That(LabelWarnings.Of(Spec(service, container)).Single(), Is.EqualTo("web: " + warning));
+    public void A_label_without_effect_is_described(string service, string container, string advice) =>
+        Assert.That(IneffectiveLabels.Of(Spec(service, container)).Single(), Is.EqualTo(advice));
 
     [Test]
-    public void Effective_and_generated_labels_get_no_warning() => Assert.That(
-        LabelWarnings.Of(Spec("exclusive=true slot=1", "exclusive=true network-from=db task.id=a")), Is.Empty);
+    public void Effective_and_generated_labels_are_accepted() => Assert.That(
+        IneffectiveLabels.Of(Spec("exclusive=true slot=1", "exclusive=true network-from=db task.id=a")), Is.Empty);
 
     [Test]
     public void Every_other_label_is_classified() => Assert.That(

@@ -23,6 +23,7 @@ public sealed class NamespaceScopeTests
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
         ["Webhooks/EventWebhookEndpoints.cs"] = "a test message finds its sink plugin; webhooks and plugins belong to no namespace",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
+        ["Gateway/BypassAdmission.cs"] = "compares only the routes of services in one namespace",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
         ["Images/DeclaredVolumes.cs"] = "reads only nodes",
         ["Images/GeneratedTags.cs"] = "checks whether another namespace built a shared tag, and names none",

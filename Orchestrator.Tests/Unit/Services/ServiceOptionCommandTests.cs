@@ -1,15 +1,12 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Tests.Support.CommandLine;
-using Orchestrator.Tests.Unit.Stacks;
 
 namespace Orchestrator.Tests.Unit.Services;
 
 /// <summary>Service options through the CLI and a real API.</summary>
 public sealed class ServiceOptionCommandTests
 {
-    private const string Warning = "web: unknown service label swarmnet.exclusiv has no effect. Did you mean swarmnet.exclusive?";
-
     private ApiHost _host = null!;
 
     private string Address => _host.Address.Replace("http:", "tcp:", StringComparison.Ordinal);
@@ -20,42 +17,14 @@ public sealed class ServiceOptionCommandTests
     [TearDown]
     public async Task StopAsync() => await _host.DisposeAsync();
 
-    [TestCase("create -d --no-resolve-image --name newweb -l swarmnet.exclusiv=true app")]
-    [TestCase("create --dry-run --no-resolve-image --name newweb -l swarmnet.exclusiv=true app")]
-    [TestCase("update -d --label-add swarmnet.exclusiv=true web")]
-    [TestCase("update --dry-run --label-add swarmnet.exclusiv=true web")]
-    public async Task Service_commands_warn_about_an_unknown_label(string line)
-    {
-        await _host.CreateServiceAsync("web");
-        Assert.That((await CliRun.RunAsync(["-H", Address, "service", .. line.Split(' ')])).Error, Does.Contain(Warning));
-    }
-
-    [TestCase("--dry-run", 7)]
-    [TestCase("--detach", 0)]
-    public async Task Stack_deploy_warns_about_unknown_and_misplaced_labels(string flag, int exitCode)
-    {
-        var outcome = await new StackFolder(Address, """
-            services:
-              web:
-                image: app
-                labels: [swarmnet.priority=1]
-                deploy:
-                  labels: [swarmnet.exclusiv=true]
-            """).RunAsync($"deploy {flag} --resolve-image never shop");
-        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode), outcome.Error);
-        Assert.That(outcome.Out + outcome.Error, Does.Contain(Warning).And.Contain("container label swarmnet.priority has no effect"));
-    }
-
     [Test]
-    public async Task Doctor_reports_unknown_labels_of_the_cluster_and_of_services()
+    public async Task Doctor_reports_unknown_labels_of_the_cluster()
     {
-        await _host.CreateServiceAsync("web");
-        await UpdateAsync("--label-add", "swarmnet.exclusiv=true");
         var cluster = _host.State.Cluster!;
         var labels = StringMap.Empty.Add("swarmnet.overcomit", "1").Add("swarmnet.volume-failover", "true");
         await _host.ApplyAsync(Change.Update(cluster with { Spec = cluster.Spec with { Labels = labels } }));
         Assert.That(string.Join('\n', LabelDiagnosis.Of(_host.State).Select(finding => finding.Summary)), Is.EqualTo(
-            "unknown cluster label swarmnet.overcomit has no effect. Did you mean swarmnet.overcommit?\n" + Warning));
+            "unknown cluster label swarmnet.overcomit. Did you mean swarmnet.overcommit?"));
     }
 
     [Test]

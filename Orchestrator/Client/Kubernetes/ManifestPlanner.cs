@@ -37,7 +37,7 @@ public static class ManifestPlanner
             .Select(group => new ObjectSet(input, group.Key, group) { RuntimeHandlers = handlers }).ToArray();
         var plans = sets.Select(set => NamespaceTranslation.Plan(set, volumes)).ToImmutableArray();
         volumes.ReportUnclaimed();
-        objects.ForEach(MisplacedSettings.Warn);
+        MisplacedSettings.Refuse(objects);
         HookTranslation.WarnAboutNamespaces(sets);
         UnreachablePeers.WarnAboutNamespaces(objects);
         UnreachablePeers.WarnAboutApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);

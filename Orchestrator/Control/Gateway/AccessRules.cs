@@ -14,6 +14,15 @@ public static class AccessRules
 
     private static readonly ServiceOption[] Logins = [GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
+    /// <summary>Whether the spec decides on a rule for the path: it has the rule, another kind of login instead, or an
+    /// override such as <c>no-basic-auth</c>.</summary>
+    public static bool IsStated(ServiceSpec spec, string host, string path, ServiceOption rule)
+    {
+        var labels = RouteOverrides.LabelsAt(spec, host, path);
+        return Array.Exists(Logins.Contains(rule) ? Logins : [rule], option => labels.ContainsKey(option.Label))
+            || RouteOptions.Overrides.Of(spec).Any(item => item.Option == rule && item.AppliesTo(host, path));
+    }
+
     /// <summary>For an update: a removed rule is added back, and a changed rule keeps its new value.</summary>
     public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) => Merge(spec, earlier, rule =>
     {

@@ -75,6 +75,11 @@ public static class AuthServers
 
     public static bool IsServer(StateSnapshot state, ServiceId id) => ReferencesOf(state).Contains(id);
 
+    /// <summary>Whether the backend names the service as an auth server, even if that does not work yet.</summary>
+    public static bool IsServerOf(StateSnapshot state, Service backend, Service server) =>
+        GatewayOptions.AuthAddressesOf(backend.Spec.Labels).Any(address =>
+            Find(state.AllNamespaces.In(NamespaceOf(backend, address)), address).Service?.Id == server.Id);
+
     /// <summary>The ports to which the proxy sends authentication requests; none unless this is a server.</summary>
     public static IEnumerable<int> PortsOf(StateSnapshot state, ServiceId server) => ReferencesOf(state)[server]
         .Where(reference => !reference.IsFromEarlierSpec).Select(reference => reference.Server.Port);

@@ -14,6 +14,10 @@ public static class RouteNames
     public static Service? OwnerOf(StateSnapshot state, string name) =>
         RouteIndex.Of(state).OwnerOf(HostOf(name), PathOf(name));
 
+    /// <summary>The names of the routes that would take a path away from the route that it lies under.</summary>
+    public static IEnumerable<string> Longer(HttpRoute route, string path) =>
+        Matching(route with { Path = path }).TakeWhile(name => name != GatewayOptions.NameOf(route));
+
     /// <summary>The route's own name, and then those of the broader routes that would get its requests without it. For
     /// www.a.com/api, these are www.a.com, *.a.com/api and *.a.com, in the gateway's order.</summary>
     public static IEnumerable<string> Matching(HttpRoute route)

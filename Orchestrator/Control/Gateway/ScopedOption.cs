@@ -41,8 +41,10 @@ internal sealed record ScopedOption(string Host, string Path, ServiceOption Opti
         if (scopes.TrueForAll(scope => valueOf(scope) == scope.ValueIn(spec)))
             return spec;
         var option = scopes[0].Option;
-        var otherOverrides = RouteOptions.Overrides.Of(spec).Where(item => item.Option != option);
-        spec = RouteOverrides.WithItems(RouteLabels.WithOption(spec, option, valueOf(scopes[0])), otherOverrides);
+        // An override such as no-basic-auth stays even if it removes nothing, because it states that a route is public.
+        var kept = RouteOptions.Overrides.Of(spec).Where(item =>
+            item.Option != option || (item.Text is null && valueOf(new(item.Host, item.Path, option)) is null));
+        spec = RouteOverrides.WithItems(RouteLabels.WithOption(spec, option, valueOf(scopes[0])), kept);
         foreach (var scope in scopes.Skip(1))
             spec = scope.Override(spec, valueOf(scope));
         return spec;

@@ -101,6 +101,14 @@ public static class TargetPorts
         return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
     }
 
+    /// <summary>The ports that were detected for the current version of the stored service.</summary>
+    internal static int[] DetectedOf(StateSnapshot state, ServiceId id) => state.Service(id) is not { } stored ? [] :
+    [
+        .. state.TasksOf(id).Values.Where(task => task.Revision == stored.TemplateRevision)
+            .Select(task => Detected(state, task)).Append(LastKnown(state, stored, stored.TemplateRevision))
+            .Where(port => port > 0).Distinct(),
+    ];
+
     private static int Detected(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
     {
         null => 0,

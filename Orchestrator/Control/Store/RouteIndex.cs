@@ -59,6 +59,10 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
 
     public IEnumerable<Service> OwnersOf(string host) => Owners(HostPrefix(host)).DistinctBy(owner => owner.Id);
 
+    /// <summary>The services of a host. For a wildcard, also those of the hosts that it matches.</summary>
+    public IEnumerable<Service> OwnersWithin(string host) =>
+        Owners(host is ['*', '.', ..] ? ParentPrefix(host) : HostPrefix(host));
+
     /// <summary>Services and standalone containers that publish a gateway port, which rules out domains.</summary>
     public IEnumerable<IStoreObject> PublishersOf(GatewayPlacement gateway) =>
         GatewayPorts.PrefixesOf(gateway).SelectMany(prefix => index.StartingWith(prefix))

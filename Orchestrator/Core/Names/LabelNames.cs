@@ -75,6 +75,9 @@ public static class LabelNames
 
     public const string VolumeId = "swarmnet.volume.id";
 
+    /// <summary>On a standalone container: the volumes whose names a manager has replaced with the engine's.</summary>
+    public const string VolumeNames = "swarmnet.volume.names";
+
     /// <summary>JSON: the networks to connect before the start, if the engine could not do so at creation.</summary>
     public const string PendingNetworks = "swarmnet.joins";
 
@@ -95,13 +98,13 @@ public static class LabelNames
 
     public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
 
-    /// <summary>Set by swarmnet itself. Tools copy them into specs, which causes no warning.</summary>
+    /// <summary>Set by swarmnet itself. Tools copy them into specs, which is accepted.</summary>
     public static ImmutableArray<string> Generated { get; } =
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
         DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure, RestartsWith,
-        NewMounts, EngineDown, Unapplied,
+        NewMounts, EngineDown, Unapplied, VolumeNames,
     ];
 }
 

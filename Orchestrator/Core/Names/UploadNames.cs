@@ -10,6 +10,10 @@ public static class UploadNames
     /// <summary>Labels a volume or secret with the project path that it replaces, such as <c>./data</c>.</summary>
     public const string PathLabel = "swarmnet.path";
 
+    /// <summary>Labels a secret with its checkout's umask in octal. Absent for the default, and in older secrets.
+    /// </summary>
+    public const string UmaskLabel = "swarmnet.umask";
+
     /// <summary>The file that describes the last upload. It is in the volume, so moves and backups keep it.</summary>
     public const string Record = ".swarmnet-files";
 

@@ -105,6 +105,14 @@ public static class GatewayOptions
         Help = "Client address or CIDR range that may access the domains; all if not set",
     };
 
+    public static readonly ServiceOption<ImmutableArray<string>> UnprotectedPorts = new(
+        "swarmnet.domain.unprotected-port",
+        ItemList("port", text => ParsePort(text) > 0 ? text : null, "port numbers", MaxItems))
+    {
+        Flag = "--domain-unprotected-port",
+        Help = "Port of the tasks that may be published although that bypasses the login or allow-list of the domains",
+    };
+
     public static readonly ServiceOption<string> StickyCookie = new(
         "swarmnet.domain.sticky-cookie", Name(IsToken, "a cookie name"))
     {
@@ -115,7 +123,7 @@ public static class GatewayOptions
     public static ServiceOption[] All =>
     [
         Domains, Port, Tls, Certificates, HttpsRedirect, Redirects, StripPrefix, Headers, BasicAuth, AllowedClients,
-        StickyCookie, .. RouteOptions.All,
+        UnprotectedPorts, StickyCookie, .. RouteOptions.All,
     ];
 
     /// <summary>The domains, then the redirects with their targets. The certificate sources are not set.</summary>

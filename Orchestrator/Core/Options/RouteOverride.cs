@@ -19,6 +19,9 @@ public sealed record RouteOverride(string Host, string Path, ServiceOption Optio
     internal string Key =>
         SetsHeader ? $"{Route} {NameOf(Option)}={Option.Type.ItemKey!(Text!)}" : $"{Route} {NameOf(Option)}";
 
+    public bool AppliesTo(string host, string path) =>
+        (Host.Length == 0 || Host == host) && RouteOverrides.IsUnder(path, Path);
+
     public override string ToString() =>
         Text is null ? $"{Route} {Negation}{NameOf(Option)}" : $"{Route} {NameOf(Option)}={Text}";
 

@@ -19,10 +19,14 @@ public static class RouteOverrides
     /// <summary>The labels in effect. The longest path wins; for equal paths, an override with a host wins.</summary>
     public static ImmutableSortedDictionary<string, string> LabelsAt(ServiceSpec spec, string host, string path) =>
         RouteOptions.Overrides.Of(spec)
-            .Where(item => (item.Host.Length == 0 || item.Host == host) && IsUnder(path, item.Path))
+            .Where(item => item.AppliesTo(host, path))
             .OrderBy(item => item.Path.Length).ThenBy(item => item.Host.Length)
             .ThenBy(item => item.Text is not null) // a route's no-header comes before the headers that it sets itself
             .Aggregate(spec.Labels, Apply);
+
+    /// <summary>The prefix itself, and the paths below it that have options of their own.</summary>
+    public static IEnumerable<string> PathsUnder(ServiceSpec spec, string prefix) => RouteOptions.Overrides.Of(spec)
+        .Select(item => item.Path).Where(path => IsUnder(path, prefix)).Prepend(prefix).Distinct();
 
     /// <summary>Whether the prefix consists of the path's first whole segments.</summary>
     public static bool IsUnder(ReadOnlySpan<char> path, string prefix) =>

@@ -57,6 +57,12 @@ public sealed record ManagerContext(
     /// <summary>The dry run stages a real deployment. Its writes are later committed as one transaction.</summary>
     internal bool IsSubmission { get; init; }
 
+    /// <summary>The writes return to earlier specs.</summary>
+    internal bool IsRollback { get; init; }
+
+    /// <summary>Single writes may leave a route unprotected: see <see cref="BypassAdmission"/>.</summary>
+    internal bool SkipsRouteCheck { get; init; }
+
     internal Caller Caller { get; init; } = Caller.Local;
 
     internal string UserAgent { get; private init; } = UserAgents.Swarmnet;

@@ -18,6 +18,7 @@ internal static class ClusterProblems
             NodeProblems.Of(state, group), new ServiceProblems(state, now).All(), RolloutProblems.Of(state, now),
             RouteProblems.Of(state, now), ImageProblems.Of(state), CredentialProblems.Of(state, now),
             CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now), TrafficProblems.Of(state),
+            BypassProblems.Of(state), LabelProblems.Of(state),
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
             UpgradeProblems.OfNodes(state), VolumeProblems.Of(state), EncryptionProblems.Of(state),
             IsolationProblems.Of(state),

@@ -24,6 +24,8 @@ internal enum ProblemKind
     Placement,
     Image,
     Route,
+    Bypass,
+    Label,
     Certificate,
     Ca,
     Credential,

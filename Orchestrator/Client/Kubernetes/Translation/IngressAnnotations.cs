@@ -1,5 +1,4 @@
 using Orchestrator.Client.Kubernetes.Schema;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
@@ -44,7 +43,7 @@ internal static class IngressAnnotations
         foreach (var (key, annotation) in annotations.Entries)
         {
             var name = key.Replace(Nginx, "nginx/", StringComparison.Ordinal);
-            if (key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal))
+            if (IneffectiveLabels.IsOwn(key))
                 options.Set(key, annotation.Text ?? "", annotation);
             else if (!TranslateAuth(name, annotation, annotations, options, files)
                      && !TranslateTraffic(name, annotation, annotations, options))

@@ -91,7 +91,7 @@ internal sealed class Workload
         if (Affinities.Count > 0)
             Options.Set(ServiceOptions.Affinities, OptionSet.JsonArray(Affinities.Distinct()), Pod);
         foreach (var (key, annotation) in Source.Annotations.Entries)
-            if (key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal))
+            if (IneffectiveLabels.IsOwn(key))
                 Options.Set(key, annotation.Text ?? "", annotation);
         if (Autoscaler is not null)
             Options.Set(ManifestLabels.Autoscaler, Autoscaler, Pod);

@@ -22,7 +22,7 @@ internal static class ExternalName
             if (entry.Key is not ("external" or "name") && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
                 section.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
                     + "either this key or external");
-        section.WarnAboutExtensions();
+        section.ReportUnknownExtensions();
         return name ?? key;
     }
 }

@@ -194,15 +194,16 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
                         ?? $"Valid keys: {string.Join(", ", _readKeys.Order(StringComparer.Ordinal))}"));
         // At the top level, an extension may define an anchor.
         if (path.Length > 0)
-            WarnAboutExtensions();
+            ReportUnknownExtensions();
     }
 
-    public void WarnAboutExtensions()
+    public void ReportUnknownExtensions()
     {
         foreach (var entry in map.Entries)
-            if (MisplacedExtensions.IsSwarmnetKey(entry.Key) && !_readKeys.Contains(entry.Key))
-                Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Excerpt.Of(entry.Key), _readKeys)
-                    ?? MisplacedExtensions.Advice));
+            if (Interpolation.IsExtension(entry.Key) && MisplacedExtensions.IsSwarmnetKey(entry.Key)
+                && !_readKeys.Contains(entry.Key))
+                Error(Excerpt.Of(entry.Key), $"unknown key. {MisplacedExtensions.AdviceFor(entry.Key, _readKeys)}",
+                    entry.KeyLocation);
     }
 
     public T? Read<T>(string key, Func<string, T> parse)

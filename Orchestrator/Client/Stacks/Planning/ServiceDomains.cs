@@ -8,6 +8,7 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal static class ServiceDomains
 {
     private const string Labels = "deploy.labels";
+    private const string Annotations = "annotations";
     private const string Expose = "expose";
 
     public static ImmutableSortedDictionary<string, string> ResolveLabels(
@@ -19,6 +20,10 @@ internal static class ServiceDomains
             if ((GatewayRules.IsProxyOption(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
+        if (service.Find(Annotations) is { } annotations)
+            foreach (var entry in ShortForms.Pairs(annotations)?.Entries ?? [])
+                if (IneffectiveLabels.IsOwn(entry.Key) && !labels.ContainsKey(entry.Key))
+                    service.Error(Annotations, $"{Excerpt.Of(entry.Key)} has no effect here: move it to {Labels}");
         // Validate now: a single service cannot be previewed while the network or secret of these labels is new.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);

@@ -18,8 +18,9 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
     public static bool IsExtension(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
     /// <summary>A top-level extension other than our own, which is an ordinary section.</summary>
-    public static bool IsIgnored(string key) =>
-        IsExtension(key) && key is not ("x-swarmnet-names" or SemanticsKey.Name);
+    public static bool IsIgnored(string key) => IsExtension(key) && !OwnSections.Contains(key);
+
+    public static ImmutableArray<string> OwnSections { get; } = ["x-swarmnet-names", SemanticsKey.Name];
 
     private YamlValue Apply(YamlValue value) => value switch
     {

@@ -1,17 +1,29 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Compose accepts any extension, so a misplaced <c>x-swarmnet</c> key causes only a warning.</summary>
+/// <summary>Refuses unknown and misplaced <c>x-swarmnet</c> keys. Other extensions are ignored.</summary>
 internal static class MisplacedExtensions
 {
-    public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, "
+    private const string Prefix = "x-swarmnet";
+
+    private const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, "
         + "x-swarmnet-volume in a mount, x-swarmnet-autoscale or x-swarmnet-pod directly in a service, and "
         + "x-swarmnet-semantics at the top level";
 
-    public static bool IsSwarmnetKey(string key) => key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase);
+    public static bool IsSwarmnetKey(string key) => key.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Compares without the common prefix, which would make all names look similar.</summary>
+    /// <param name="valid">the keys that are valid in its place</param>
+    public static string AdviceFor(string key, IEnumerable<string> valid)
+    {
+        var names = valid.Where(IsSwarmnetKey).Select(name => name[Prefix.Length..]);
+        return Suggestions.Nearest(Excerpt.Of(key)[Prefix.Length..], names) is [var nearest, ..]
+            ? $"Did you mean {Prefix}{nearest}?"
+            : Advice;
+    }
 
     /// <summary>A top-level extension has an effect only through an alias.</summary>
     /// <param name="file">before interpolation, when an alias still shares its scalars with its anchor</param>
-    public static void WarnAtTopLevel(YamlMap file, ProblemList problems)
+    public static void CheckTopLevel(YamlMap file, ProblemList problems)
     {
         HashSet<YamlText>? used = null;
         foreach (var entry in file.Entries
@@ -22,8 +34,8 @@ internal static class MisplacedExtensions
                 .ToHashSet<YamlText>(ReferenceEqualityComparer.Instance);
             var scalars = ScalarsOf(entry.Value).ToArray();
             if (scalars.Length > 0 && !used.Overlaps(scalars))
-                problems.Warning(
-                    entry.KeyLocation, $"{Excerpt.Of(entry.Key)}: has no effect at the top level. {Advice}");
+                problems.Error(entry.KeyLocation, $"{Excerpt.Of(entry.Key)}: unknown key at the top level. "
+                    + AdviceFor(entry.Key, Interpolation.OwnSections));
         }
     }
 

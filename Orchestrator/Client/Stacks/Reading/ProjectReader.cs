@@ -43,7 +43,7 @@ internal sealed class ProjectReader(
             throw problems.Fatal(value.Location,
                 $"the file {(value.IsNull ? "is empty" : $"is {Excerpt.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
-        MisplacedExtensions.WarnAtTopLevel(map, problems);
+        MisplacedExtensions.CheckTopLevel(map, problems);
         return variables.AreLiteral ? map : new Interpolation(variables.Find, problems).Apply(map);
     }
 
@@ -161,11 +161,14 @@ internal sealed class ProjectReader(
         return local;
     }
 
-    /// <summary>Not an error, because deployed stacks may have such files.</summary>
+    /// <summary>Only our own extensions are errors, because deployed stacks may have such files.</summary>
     private void WarnAboutUnknownKeys(YamlValue value, string path, params string[] known)
     {
         foreach (var entry in (value as YamlMap)?.Entries ?? [])
-            if (!known.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
+            if (MisplacedExtensions.IsSwarmnetKey(entry.Key))
+                problems.Error(entry.KeyLocation,
+                    $"{path}.{Excerpt.Of(entry.Key)}: unknown key. {MisplacedExtensions.AdviceFor(entry.Key, known)}");
+            else if (!known.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
                 problems.Warning(entry.KeyLocation, $"{path}.{Excerpt.Of(entry.Key)}: has no effect: the valid keys "
                     + $"are {string.Join(", ", known)}");
     }

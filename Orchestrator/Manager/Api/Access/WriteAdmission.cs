@@ -3,6 +3,7 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Services;
@@ -28,6 +29,7 @@ internal static class WriteAdmission
         AppliedObjectAdmission.Admit(manager.Caller, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         NetworkPolicyChecks.Admit(state, changes);
+        BypassAdmission.Admit(manager, state, changes);
         changes = StackRetention.WithCleanup(state, AdmitServices(state, changes));
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }

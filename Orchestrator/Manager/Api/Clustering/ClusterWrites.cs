@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
 
@@ -20,6 +21,7 @@ internal static class ClusterWrites
             Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
         };
         TextChecks.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
+        TextChecks.RequireEffective(IneffectiveLabels.OfCluster(next.Spec.Labels, cluster.Spec.Labels));
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);

@@ -5,6 +5,8 @@ namespace Orchestrator.Manager.Api.Common;
 /// <summary>Validates strings. On Linux, a NUL byte terminates arguments, paths and environment values.</summary>
 internal static class TextChecks
 {
+    private const int MaxNamedLabels = 5;
+
     /// <param name="before">the stored labels; invalid values among them must not block other changes</param>
     public static void Labels(
         string field, IReadOnlyDictionary<string, string> labels, IReadOnlyDictionary<string, string>? before = null)
@@ -35,6 +37,13 @@ internal static class TextChecks
         if (text.Any(char.IsControl))
             throw ApiException.Bad($"{field} contains a control character: "
                 + $"'{string.Concat(text.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : $"{c}"))}'");
+    }
+
+    /// <param name="found">the result of a method of <see cref="Core.Options.IneffectiveLabels"/></param>
+    public static void RequireEffective(IEnumerable<string> found)
+    {
+        if (string.Join('\n', found.Take(MaxNamedLabels)) is { Length: > 0 } text)
+            throw ApiException.Bad(text);
     }
 
     public static void NoNul(string field, string text)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;
@@ -8,7 +9,7 @@ namespace Orchestrator.Manager.Api.Containers;
 internal static class ContainerVolumes
 {
     /// <summary>Lists the requested volume names that were rewritten to a copy's name, separated by commas.</summary>
-    private const string ResolvedLabel = "swarmnet.volume.names";
+    private const string ResolvedLabel = LabelNames.VolumeNames;
 
     public static async Task MountCurrentAsync(EngineGuard guard, JsonObject body, CancellationToken ct)
     {

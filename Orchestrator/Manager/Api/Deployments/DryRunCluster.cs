@@ -23,7 +23,7 @@ internal sealed class DryRunCluster : IProposer
         };
     }
 
-    public ManagerContext Manager { get; }
+    public ManagerContext Manager { get; private set; }
 
     /// <summary>The initial state. Like <see cref="State"/>, it covers all namespaces.</summary>
     public StateSnapshot Start { get; }
@@ -34,6 +34,9 @@ internal sealed class DryRunCluster : IProposer
     public Transaction Writes => Transaction.Join(_accepted, Start.Index) with { At = Manager.Time.GetUtcNow() };
 
     public ReconcileContext ContextIn(string ns) => new(State.In(ns), Manager.Time.GetUtcNow(), Manager.Ids);
+
+    /// <summary>The caller must then check the routes of the final state.</summary>
+    public void SkipRouteCheck() => Manager = Manager with { SkipsRouteCheck = true };
 
     /// <returns>an action that undoes all later writes</returns>
     public Action Checkpoint()

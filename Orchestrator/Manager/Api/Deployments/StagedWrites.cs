@@ -14,6 +14,9 @@ internal sealed class StagedWrites(DryRunCluster dryRun, IReadOnlyList<Deploymen
     /// <summary>The error of each write whose last attempt has failed. A rollback keeps these.</summary>
     public IReadOnlyDictionary<int, ApiException> Rejections => _rejections;
 
+    /// <summary>Rejects a staged write because of the result of all writes.</summary>
+    public void Reject(int index, ApiException rejection) => _rejections[index] = rejection;
+
     public Savepoint Save() => new(dryRun.Checkpoint(), _order.Count);
 
     /// <returns>the writes that were staged after the savepoint and are undone now, in their order</returns>

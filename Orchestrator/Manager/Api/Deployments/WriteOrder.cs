@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Gateway;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
@@ -25,6 +26,12 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
     {
         var removals = InPhase(DeploymentPhases.Prune);
         var blocked = await _staged.StageAllAsync(InPhase(DeploymentPhases.Change), ct);
+        if (blocked.Count > 0)
+        {
+            // Services that get a login together can block each other, so from here on only the result is checked.
+            dryRun.SkipRouteCheck();
+            blocked = await _staged.StageAllAsync(blocked, ct);
+        }
         // Freeing a route is tried first, because it keeps the pruned service running until the end.
         while (MayTakeOverRoutes && blocked.Count > 0 && PrunedRouteOwner(blocked, removals) is { } owner)
         {
@@ -35,12 +42,30 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
             return null;
         _beforePruning = _staged.Save();
         var rejected = await _staged.StageAllAsync([.. Unstaged(removals), .. InPhase(DeploymentPhases.Finish)], ct);
-        return rejected.Count == 0 ? [.. _staged.Order] : null;
+        return rejected.Count == 0 && AcceptFinalRoutes() ? [.. _staged.Order] : null;
     }
 
     /// <summary>Undoes the prune and finish phases of the order that was found, and returns their writes. The caller
     /// can then leave removals to the leader, which performs them after the rollout.</summary>
     public List<int> UndoPruning() => _staged.RollBackTo(_beforePruning!);
+
+    /// <summary>Rejects the writes that leave a route unprotected, unless each was checked on its own.</summary>
+    private bool AcceptFinalRoutes()
+    {
+        if (!dryRun.Manager.SkipsRouteCheck)
+            return true;
+        // A secret may have the name of a service, and is then written before it.
+        var written = (
+            from index in _staged.Order.Reverse()
+            let service = dryRun.State.In(writes[index].Namespace).ServiceNamed(writes[index].Name)
+            where service is not null && writes[index].RemovedKind is null
+            select (Index: index, Service: service)).DistinctBy(write => write.Service.Id).ToList();
+        var refusals = BypassAdmission.RouteRefusals(
+            dryRun.Manager, dryRun.Start, dryRun.State, written.Select(write => write.Service));
+        foreach (var (index, service) in written.Where(write => refusals.ContainsKey(write.Service.Id)))
+            _staged.Reject(index, refusals[service.Id]);
+        return refusals.Count == 0;
+    }
 
     private List<int> InPhase(string phase) =>
         [.. Enumerable.Range(0, writes.Count).Where(index => writes[index].Phase == phase)];

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services.Specs;
@@ -70,6 +72,7 @@ internal sealed class NetworkCreation(HttpContext http, ApiContext context)
         ApiContext context, ManagerContext manager, NetworkCreateDto network, CancellationToken ct)
     {
         var spec = NetworkMapper.FromDto(network);
+        TextChecks.RequireEffective(IneffectiveLabels.OfNetwork(spec.Labels));
         var id = await NetworkWrites.CreateAsync(manager, spec, ct);
         var warning = SpecWarnings.Of(spec, manager.State);
 

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Upgrades;
@@ -25,6 +26,7 @@ internal static class NodeWrites
         if (spec.Name != before.Name)
             TextChecks.NoControls("Name", spec.Name);
         TextChecks.Labels("Labels", spec.Labels, before.Labels);
+        TextChecks.RequireEffective(IneffectiveLabels.OfNode(spec.Labels, before.Labels));
         if (Draining.ProblemOf(spec) is { } problem)
             throw ApiException.Bad(problem);
         UsagePlacement.Check(spec, before);

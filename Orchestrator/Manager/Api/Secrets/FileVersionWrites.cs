@@ -5,6 +5,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Stacks;
@@ -17,8 +18,12 @@ internal static class FileVersionWrites
     /// <param name="deferred">the services to skip, separated by commas</param>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
         ManagerContext manager, FileKind kind, string name, TaskFileSpecDto sent, string deferred,
-        CancellationToken ct) => AddAsync(
-        manager, kind, name, old => SecretOrConfigMapper.ToNextVersion(kind, old, sent), deferred.Split(','), ct);
+        CancellationToken ct) => AddAsync(manager, kind, name, old =>
+        {
+            var next = SecretOrConfigMapper.ToNextVersion(kind, old, sent);
+            TextChecks.RequireEffective(IneffectiveLabels.OfFile(kind.Name, next.Labels, old.Labels));
+            return next;
+        }, deferred.Split(','), ct);
 
     /// <param name="next">builds the desired version from the current one</param>
     /// <param name="deferred">names of services to skip, because the caller updates them later</param>

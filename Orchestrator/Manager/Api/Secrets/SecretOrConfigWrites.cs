@@ -4,6 +4,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 
@@ -16,6 +17,7 @@ internal static class SecretOrConfigWrites
         ManagerContext manager, FileKind kind, TaskFileSpecDto sent, CancellationToken ct)
     {
         var file = SecretOrConfigMapper.FromDto(kind, FileId.From(manager.Ids.Next()), sent);
+        TextChecks.RequireEffective(IneffectiveLabels.OfFile(kind.Name, file.Labels));
         await CreateAsync(manager, kind, file, ct);
         return file.Id;
     }
@@ -47,6 +49,7 @@ internal static class SecretOrConfigWrites
             if (file.Meta.Version != version)
                 throw ApiException.OutOfSequence();
             TextChecks.Labels("Labels", desired.Labels, file.Labels);
+            TextChecks.RequireEffective(IneffectiveLabels.OfFile(kind.Name, desired.Labels, file.Labels));
             return Relabelled(file, desired.Labels, manager.Time.GetUtcNow());
         }, ct);
     }

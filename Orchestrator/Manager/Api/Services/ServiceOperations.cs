@@ -1,5 +1,6 @@
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
@@ -23,7 +24,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
     {
         var before = manager.State;
         var references = new StackReferences(manager, stored: null);
-        var spec = references.Resolve(ServiceSpecMapper.FromDto(body)); // within a stack, NAME may mean STACK_NAME
+        var spec = references.Resolve(SpecOf(body, stored: null)); // within a stack, NAME may mean STACK_NAME
         spec = spec with { MayFinish = mayFinish };
         var (id, writeWarnings) = await ServiceWrites.CreateAsync(manager, spec, registryAuth ?? "", ct);
         var storedWarnings = StoredWarnings(id, previous: null);
@@ -85,7 +86,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
     /// <summary>The dry run of a creation.</summary>
     public async Task<PlacementPlanDto> PlaceAsync(ServiceSpecDto body, bool skipsAdmission, CancellationToken ct)
     {
-        var spec = ServiceSpecMapper.FromDto(body);
+        var spec = SpecOf(body, stored: null);
         var (plan, changes, defaults) = ServiceWrites.Plan(
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct),
             await AbsolutePathPins.ExamineAsync(manager, spec, ct));
@@ -99,7 +100,15 @@ internal sealed class ServiceOperations(ManagerContext manager)
     {
         OmittedFields.Restore(body, stored.Spec); // Docker's clients omit the fields that they do not know
         AutoscaleRequests.KeepReplicaCount(body, state, stored);
-        return ServiceSpecMapper.FromDto(body);
+        return SpecOf(body, stored.Spec);
+    }
+
+    /// <summary>Only requests are checked for such labels, because rollbacks and copies reuse stored ones.</summary>
+    private static ServiceSpec SpecOf(ServiceSpecDto body, ServiceSpec? stored)
+    {
+        var spec = ServiceSpecMapper.FromDto(body);
+        TextChecks.RequireEffective(IneffectiveLabels.Of(spec, stored));
+        return spec;
     }
 
     private string[] StoredWarnings(ServiceId id, ServiceSpec? previous) =>

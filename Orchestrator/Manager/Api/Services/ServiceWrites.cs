@@ -46,6 +46,7 @@ internal static class ServiceWrites
         var transaction = Transaction.Of([.. changes]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent); // checks the bind mounts
+        BypassAdmission.Admit(manager, manager.State, changes);
         var state = StateStore.After(manager.State, transaction, out var rejection);
         Invariant.Require(rejection is null,
             $"a new service was unexpectedly rejected: {rejection?.Kind} {rejection?.Subject}");
@@ -148,6 +149,7 @@ internal static class ServiceWrites
             state, [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra]);
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent); // rejects bind mounts that hide a stack's data
+        BypassAdmission.Admit(manager, state, changes);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var rejection)
             ?? throw ApiException.Unavailable($"{rejection?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);
@@ -160,7 +162,7 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
     {
         string[] settingWarnings = [];
-        var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
+        var warnings = await CommitRevisionAsync(manager with { IsRollback = true }, target, (state, old) =>
         {
             var before = number is { } given
                 ? MaintenancePages.ForRollback(old, StoredRevision(state, old, given).Spec)
@@ -208,7 +210,7 @@ internal static class ServiceWrites
     {
         var id = ServiceId.From(manager.Ids.Next());
         string[] settingWarnings = [];
-        var warnings = await manager.CommitAsync(state =>
+        var warnings = await (manager with { IsRollback = true }).CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
@@ -232,9 +234,10 @@ internal static class ServiceWrites
         PromoteOrAbortAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
 
     /// <summary>Cancels the update, and rolls back the tasks updated so far.</summary>
+    /// <remarks>The routes that it restores are still served, so they need no check.</remarks>
     public static Task<IReadOnlyList<string>> AbortAsync(
         ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
-        PromoteOrAbortAsync(manager, target, (state, service, now) =>
+        PromoteOrAbortAsync(manager with { IsRollback = true, SkipsRouteCheck = true }, target, (state, service, now) =>
             Revisions.RollBack(state, service, Revisions.RollbackRequested, now, UpdateReason.Requested)
                 is { IsEmpty: false } back
                 ? back

@@ -53,6 +53,7 @@ internal sealed class RollbackOrder : IStackWrites
     public static async Task<StackRollbackDto> PlanAsync(
         ManagerContext manager, StackRevision target, CancellationToken ct)
     {
+        manager = manager with { IsRollback = true };
         var run = new DeploymentRun(manager, target.Stack, [manager.Namespace]) { IsSubmission = false };
         var outcome = await run.RunAsync(dryRun => new RollbackOrder(manager, dryRun.Manager.State, target, ct), ct);
         return outcome.Desired.Report(outcome);
@@ -65,6 +66,7 @@ internal sealed class RollbackOrder : IStackWrites
         ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, BuiltTagLookup? tags,
         CancellationToken ct, string? clientLogin = null)
     {
+        manager = manager with { IsRollback = true };
         var run = new DeploymentRun(manager, stack, [manager.Namespace]) { IsSubmission = true, Tags = tags };
         var outcome = await run.RunAsync(dryRun =>
         {

@@ -12,9 +12,6 @@ internal static class UploadModes
 {
     public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
 
-    /// <summary>The secret's label with the umask in octal. Absent for the default, and in older secrets.</summary>
-    private const string Label = "swarmnet.umask";
-
     private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
     private const UnixFileMode GroupAndOtherRead = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
@@ -54,7 +51,8 @@ internal static class UploadModes
         }
         if (localUmask == DefaultUmask)
             return file;
-        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(localUmask));
+        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+            .Add(UploadNames.UmaskLabel, Format(localUmask));
         return file with { Request = request with { Labels = labels } };
     }
 
@@ -68,7 +66,8 @@ internal static class UploadModes
     }
 
     private static UnixFileMode UmaskOf(TaskFileDto secret) =>
-        secret.Spec.Labels?.GetValueOrDefault(Label) is ['0', >= '0' and <= '7', >= '0' and <= '7'] text
+        secret.Spec.Labels?.GetValueOrDefault(UploadNames.UmaskLabel)
+            is ['0', >= '0' and <= '7', >= '0' and <= '7'] text
             ? (UnixFileMode)Convert.ToInt32(text, 8)
             : DefaultUmask;
 

@@ -14,8 +14,8 @@ internal static class BypassedRules
         new("allow-list", [GatewayOptions.AllowedClients]),
     ];
 
-    /// <summary>Warns about a new route that takes requests from a protected one. For example, <c>a.com/api</c> has no
-    /// authentication, and is added while <c>a.com</c> requires it.</summary>
+    /// <summary>Warns about a new route that takes requests from a protected one. For example, a deployment moves
+    /// <c>a.com</c> to a service without its login. <see cref="UnprotectedRoutes"/> covers rules that stay.</summary>
     /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
@@ -31,32 +31,15 @@ internal static class BypassedRules
             var host = RouteNames.HostOf(name);
             if (owner.Spec.Name == spec.Name && host == route.Host)
                 continue; // the service's own options still apply; a separate warning covers their removal
+            var paths = RouteOverrides.PathsUnder(owner.Spec, route.Path)
+                .Where(path => RouteNames.Longer(route, path).All(longer => RouteNames.OwnerOf(state, longer) is null));
             foreach (var rule in Rules)
-                if (PathsToCheck(owner.Spec, route).FirstOrDefault(path =>
-                    rule.Protects(owner.Spec, host, path) && !rule.Protects(spec, route.Host, path)) is { } exposed)
+                if (paths.FirstOrDefault(path =>
+                    rule.Protects(owner.Spec, host, path) && !rule.IsStated(spec, route.Host, path)) is { } exposed)
                     yield return $"the new route {GatewayOptions.NameOf(route)} of {spec.Name} has no {rule.Name}: "
                         + $"requests for {route.Host}{exposed} no longer pass that of {host}{exposed} of "
                         + owner.Spec.Name;
         }
-    }
-
-    /// <summary>Warns about a new rule for requests that another service gets. For example, authentication is added to
-    /// <c>a.com</c> while another service has the route <c>a.com/api</c>.</summary>
-    public static IEnumerable<string> OfNewRules(ServiceSpec spec, StateSnapshot state)
-    {
-        var stored = state.ServiceNamed(spec.Name)?.Spec;
-        var hasOverrides = RouteOptions.Overrides.Of(spec).Any();
-        foreach (var rule in Rules.Where(rule => hasOverrides || rule.Options.Any(option => option.IsSet(spec))))
-            foreach (var (other, route) in RoutesOfOthers(spec, state))
-            {
-                var newlyProtected = PathsToCheck(spec, route).Where(path => rule.Protects(spec, route.Host, path)
-                    && (stored is null || !rule.Protects(stored, route.Host, path)));
-                var exposed = newlyProtected.FirstOrDefault(
-                    path => TakesRequestsFrom(spec, route, path) && !rule.Protects(other, route.Host, path));
-                if (exposed is not null)
-                    yield return $"the {rule.Name} of {spec.Name} does not protect {route.Host}{exposed}: {other.Name} "
-                        + "gets those requests, so set it there";
-            }
     }
 
     /// <summary>Warns if <c>old.com</c> is replaced by <c>new.com</c>, and a rule was set only for <c>old.com</c>. The
@@ -85,28 +68,6 @@ internal static class BypassedRules
         select $"{host} no longer uses the certificate of {wildcard}, for any path: to keep it, give {spec.Name} the "
             + $"{GatewayOptions.Certificates.Flag} of {owner.Spec.Name}";
 
-    /// <summary>The routes that other services of the namespace have on the spec's hosts.</summary>
-    private static IEnumerable<(ServiceSpec Owner, HttpRoute Route)> RoutesOfOthers(
-        ServiceSpec spec, StateSnapshot state) =>
-        from host in HostsOf(spec)
-        from other in RouteIndex.Of(state).OwnersOf(host).Select(owner => owner.Spec)
-        where other.Namespace == state.Scope && other.Name != spec.Name && !IsAuthServerOf(spec, other)
-        from route in GatewayOptions.Domains.Of(other).Where(candidate => candidate.Host == host)
-        select (other, route);
-
-    /// <summary>The route's own path, and the paths below it for which the spec has separate options.</summary>
-    private static IEnumerable<string> PathsToCheck(ServiceSpec spec, HttpRoute route) =>
-        RouteOptions.Overrides.Of(spec).Select(item => item.Path)
-            .Where(path => RouteOverrides.IsUnder(path, route.Path)).Prepend(route.Path).Distinct();
-
-    /// <summary>Whether the spec has routes that match the path, but the other route has a longer prefix.</summary>
-    private static bool TakesRequestsFrom(ServiceSpec spec, HttpRoute other, string path)
-    {
-        var matching = GatewayOptions.Domains.Of(spec)
-            .Where(own => own.Host == other.Host && RouteOverrides.IsUnder(path, own.Path)).ToList();
-        return matching.Count > 0 && matching.TrueForAll(own => own.Path.Length < other.Path.Length);
-    }
-
     private static List<string> HostsOf(ServiceSpec spec) =>
         [.. GatewayOptions.Domains.Of(spec).Select(route => route.Host).Distinct()];
 
@@ -119,5 +80,8 @@ internal static class BypassedRules
     {
         public bool Protects(ServiceSpec spec, string host, string path) =>
             Options.Any(option => LostAccessRule.IsSetAt(spec, (host, path), option));
+
+        public bool IsStated(ServiceSpec spec, string host, string path) =>
+            Options.Any(option => AccessRules.IsStated(spec, host, path, option));
     }
 }

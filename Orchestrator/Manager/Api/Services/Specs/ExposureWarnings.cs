@@ -21,7 +21,6 @@ internal static class ExposureWarnings
         List<string> warnings = [.. NetworkPolicyChecks.Warnings(spec, state), .. BypassedRules.Of(spec, state)];
         if (!GatewayOptions.Domains.IsSet(spec))
             return warnings;
-        warnings.AddRange(BypassedRules.OfNewRules(spec, state));
         warnings.AddRange(BypassedRules.OfCertificates(spec, state));
         if (state.ServiceNamed(spec.Name) is { } old)
             warnings.AddRange(OfUpdate(state, old, spec).OfType<string>());

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Scheduling.Affinities;
 using Orchestrator.Core.Options;
@@ -11,7 +10,7 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 internal static class SpecValidator
 {
     /// <param name="before">the stored spec; its values must not block updates. Older records may have invalid
-    /// labels and placement keys, and misplaced access rules</param>
+    /// labels and placement keys</param>
     public static void Check(ServiceSpec spec, ServiceSpec? before = null)
     {
         var stored = before is null ? [] : Expressions(before);
@@ -32,7 +31,6 @@ internal static class SpecValidator
         ValidateExpressions(spec, stored);
         if (OptionRules.Validate(spec) is { } problem)
             throw ApiException.Bad(problem);
-        MisplacedAccessRules(spec, before);
         PodValidator.Check(spec, before);
         ScratchValidator.RequireSameOptions(spec.Template);
         DependencyValidator.Check(spec);
@@ -44,16 +42,6 @@ internal static class SpecValidator
             TextChecks.NoNul("TaskTemplate.LogDriver.Name", driver.Name);
             TextChecks.Labels("TaskTemplate.LogDriver.Options", driver.Options);
         }
-    }
-
-    /// <summary>An error, because <c>docker stack deploy</c> shows no warnings, and the site would be open.</summary>
-    private static void MisplacedAccessRules(ServiceSpec spec, ServiceSpec? before)
-    {
-        foreach (var option in GatewayOptions.Domains.IsSet(spec) ? AccessRules.AccessOptions : [])
-            if (spec.Template.Container.Labels.ContainsKey(option.Label) && !option.IsSet(spec)
-                && before?.Template.Container.Labels.ContainsKey(option.Label) != true)
-                throw ApiException.Bad($"{option.Label} has no effect as a container label: make it a label of the "
-                    + "service, which is deploy.labels in a Compose file");
     }
 
     public static void Name(string name)

@@ -36,7 +36,6 @@ internal static class SpecWarnings
         if (HasEnvOrLabel(spec, "reschedule:", "com.docker.swarm.reschedule-policies"))
             warnings.Add(
                 "the classic Swarm setting 'reschedule:' has no effect; tasks of a lost node are always replaced");
-        warnings.AddRange(LabelWarnings.Of(spec));
         if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
             warnings.Add($"{ServiceOptions.BalanceBySource.Label}=source has no effect; with endpoint mode dnsrr the "
                 + "clients choose among the tasks themselves");
