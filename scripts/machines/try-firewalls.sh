@@ -123,6 +123,13 @@ while True: server.sendto(*server.recvfrom(100))' & disown
   done
 }
 
+require_https() { # as in the tutorial: a stack with a private domain
+  printf 'services: {web: {image: nginx, deploy: {labels: {swarmnet.domain: shop.test}}}}\n' >"$LAB/compose.yaml"
+  swarmnet 1 stack deploy --resolve-image never -c "$LAB/compose.yaml" shop 2>&1 | opening | on 1 sh -ex
+  swarmnet 1 certificate ca >"$LAB/ca.pem"
+  eventually get --cacert "$LAB/ca.pem" --resolve "shop.test:443:$LAB_NET.1" https://shop.test/ok
+}
+
 require_open() {
   local i report
   for i; do
@@ -160,6 +167,7 @@ try() { # try FIREWALL: hosts 1 and 2 follow `machine add`; then host 3 joins, a
   for i in 3 2 1; do advice $i | commands | tee "$LAB/$i/commands" | on $i sh -ex; done
   grep -q "$LAB_NET.3" "$LAB/2/commands" || fail "doctor does not open host2 for the new node"
   require_open 1 2 3
+  require_https
   publish_pairs
   serve_udp
   require_ports 2 "$allowed" "$others"
@@ -174,7 +182,9 @@ try() { # try FIREWALL: hosts 1 and 2 follow `machine add`; then host 3 joins, a
     "http://$LAB_NET.1:8081/ok" "http://$LAB_NET.2:9001/ok"
 
   "$lab" reboot 2
+  "$lab" stop 2 # systemd starts the engine after the firewall
   activate 2 "$1"
+  "$lab" start 2
   start_daemon 2
   for i in 8081 9001 9101; do eventually on 2 curl -fsS -m 3 --noproxy '*' "http://$LAB_NET.2:$i/ok"; done
   serve_udp

@@ -40,6 +40,9 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
     [Test]
     public async Task Tasks_and_clients_reach_every_service_at_each_step_of_an_upgrade()
     {
+        // The previous release bypasses these rules, and the upgrade must not close a port.
+        foreach (var host in Hosts)
+            await OnHostAsync(host, "iptables -A INPUT -i eth0 -p tcp --dport 8600:8699 -j REJECT");
         await WaitForAllPathsAsync("before the upgrade");
         var tasks = await TasksAsync();
         if (encrypts)
@@ -60,6 +63,12 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
         await WaitForAllPathsAsync("after the upgrade");
         if (encrypts)
             await AssertNoUnencryptedPacketAsync();
+
+        Assert.That((await _cluster.RunAsync("doctor")).Output, Does.Contain("iptables -I INPUT -p tcp --dport 8601:8603 -j ACCEPT"));
+        await _cluster.MustAsync("update --open-ports none");
+        await Eventually.Get(
+            "a closed port", () => Lab.Client.AskAsync(Lab.Address(2), PortOf(1)), response => !response.StartsWith("web", StringComparison.Ordinal));
+        Assert.That(await Lab.Client.AskAsync(Lab.Address6(2), PortOf(1)), Does.StartWith("web"));
     }
 
     /// <summary>Hosts count the VXLAN packets that leave unencrypted.</summary>

@@ -37,7 +37,7 @@ public sealed class ClosedPortTests
     [Test]
     public async Task A_deployment_and_doctor_name_each_node_that_closes_a_port_or_a_domain()
     {
-        var outcome = await new StackFolder(Address, """
+        var stack = new StackFolder(Address, """
             services:
               web:
                 image: app
@@ -46,7 +46,9 @@ public sealed class ClosedPortTests
                 image: app
                 deploy:
                   labels: [swarmnet.domain=shop.test]
-            """).RunAsync("deploy --detach --resolve-image never shop");
+            """);
+        var outcome = await stack.RunAsync("deploy --detach --resolve-image never shop");
+        Assert.That((await stack.RunAsync("deploy --detach --resolve-image never shop")).Error, Does.Contain(Closed), "unchanged");
         Assert.That(outcome.Error, Does.Contain(Closed).And.Contain(
             "closes ports 80/tcp, 443/tcp of shop.test. To admit outside clients, run there as root: ufw allow 80/tcp && ufw allow 443/tcp"));
         Assert.That(FirewallAdvice.Findings(_host.State).Select(finding => finding.Summary), Is.EquivalentTo(new[]
@@ -65,6 +67,7 @@ public sealed class ClosedPortTests
         Assert.That(created, Does.Contain("the firewall of worker3 closes port 53/udp of service dns"));
         Assert.That(await RunAsync("service update -d --publish-add 8080:80 dns"),
             Does.Contain("the firewall of worker2 closes port 8080/tcp of service dns"));
+        Assert.That(await RunAsync("service rollback -d dns"), Does.Contain("closes port 53/udp").And.Not.Contain("8080"));
     }
 
     [Test]

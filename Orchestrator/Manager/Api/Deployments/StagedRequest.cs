@@ -4,6 +4,7 @@ using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
@@ -66,8 +67,12 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
     {
         if (request.Action == DeploymentRoutes.UpdateService && before.In(Namespace).ServiceNamed(Name) is { } old
             && after.Service(old.Id) is { } next)
+        {
             _result.Change = RevisionMapper.ToDto(
                 after, old, next, warnings: null, batch.ShowValues && VariableValues.AreVisible(caller, Namespace));
+            if (_result.Skipped) // "up to date" must not hide that a port is still closed
+                _result.Warnings = Wire.OrNull([.. FirewallAdvice.Warnings(after.In(Namespace), next.Id)]);
+        }
         // The removal may have run before the updates that drop the references to its service.
         if (request.Action == DeploymentRoutes.RemoveService && _result.Warnings is [_, ..]
             && before.In(Namespace).ServiceNamed(Name) is not null)

@@ -6,6 +6,7 @@ using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -67,8 +68,10 @@ internal sealed class RevisionEndpoints(ApiContext context)
     private async Task RollBackAsync(HttpContext http)
     {
         var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
-        await Respond.WarningsAsync(http, await ServiceWrites.RollBackAsync(
-            context.RequireManager(http), Target(http), number, http.RequestAborted));
+        var (manager, target) = (context.RequireManager(http), Target(http));
+        var id = Lookups.Service(manager.State, target.Name).Id;
+        var warnings = await ServiceWrites.RollBackAsync(manager, target, number, http.RequestAborted);
+        await Respond.WarningsAsync(http, [.. warnings, .. FirewallAdvice.Warnings(manager.State, id)]);
     }
 
     private static ServiceVersion Target(HttpContext http) => new(http.RouteText("id"), http.ObjectVersion("service"));
