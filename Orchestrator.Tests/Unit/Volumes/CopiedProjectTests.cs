@@ -60,6 +60,23 @@ internal sealed class CopiedProjectTests
         Assert.That(await IsRefusedAsync("swarmnet"), Is.EqualTo(isRefused));
     }
 
+    [TestCase(false, 0, true), TestCase(true, 0, false), TestCase(false, 1, false)]
+    public async Task A_copy_at_the_deployed_path_is_refused_unless_the_update_is_forced(bool isSameFolder, int force, bool isRefused)
+    {
+        var task = _shop.Cluster.State.ActiveTasksOf(Database.Id).Single();
+        _shop.Cluster.Plane.Apply(Change.Update(task with { Status = task.Status with { Container = new() { Pid = 7 } } }));
+        _shop.ReportPaths(_ => new PathReport { HasAll = true, OnLocalDisk = true, AreSame = isSameFolder });
+        var reply = await _shop.Host.PostAsync($"/services/shop_db/update?version={Database.Meta.Version}", $$$"""
+            {"Name":"shop_db","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ForceUpdate":{{{force}}},
+             "ContainerSpec":{"Image":"app:2","Mounts":[{"Type":"bind","Source":"/srv/shop/pg","Target":"/data"}]} } }
+            """);
+        Assert.That(reply.Body.Contains("is no longer the folder", StringComparison.Ordinal), Is.EqualTo(isRefused), reply.Body);
+        Assert.That(Database.Spec.Template.Container.Image == "app:2", Is.EqualTo(!isRefused));
+    }
+
+    [Test]
+    public void A_path_with_a_final_slash_is_no_file() => Assert.That(HostPaths.Examine([$"{Environment.ProcessPath}/"]).HasAll, Is.False);
+
     private async Task<bool> IsRefusedAsync(string userAgent)
     {
         _shop.Host.Client.DefaultRequestHeaders.UserAgent.ParseAdd(userAgent);

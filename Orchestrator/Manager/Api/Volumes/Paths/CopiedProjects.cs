@@ -1,4 +1,5 @@
 using Orchestrator.Control.Access;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
@@ -33,6 +34,35 @@ internal static class CopiedProjects
                 throw ApiException.Conflict($"service {stored.Spec.Name} writes to {old}, and {copy} on node {node} "
                     + "has data too, which may be an older copy. To keep the deployed data, write its absolute path in "
                     + $"the file. To switch, rename {old} and deploy again. If no task writes there, add :ro");
+        }
+        var isForced = next.Template.ForceUpdate > stored.Spec.Template.ForceUpdate;
+        var isStop = next.Mode is { Kind: ModeKind.Replicated, Replicas: 0 };
+        if (!isForced && !isStop && !TemplateIdentity.AreSameVersion(stored.Spec, next))
+            await RequireMountedFoldersAsync(manager, stored, next, ct);
+    }
+
+    /// <summary>A copy can also take the deployed path, by a rename or through a symbolic link. A running task still
+    /// has the earlier folder, which its node reaches through the task's process.</summary>
+    private static async Task RequireMountedFoldersAsync(
+        ManagerContext manager, Service stored, ServiceSpec next, CancellationToken ct)
+    {
+        var state = manager.State;
+        if (state.ActiveTasksOf(stored.Id).FirstOrDefault(
+                task => task.Status is { State: TaskState.Running, Container.Pid: > 0 }) is not { } running)
+            return;
+        var kept = state.SpecOf(running).Template.Container.Mounts.Where(old => MountSources.IsData(old.Source)
+            && WritableBinds(next).Any(mount => (mount.Source, mount.Target) == (old.Source, old.Target)));
+        foreach (var mount in kept)
+        {
+            // The final slashes exclude files, which an editor replaces whenever it saves them.
+            var mounted = $"/proc/{running.Status.Container!.Pid}/root{mount.Target}/";
+            var facts =
+                await manager.PathSearch.ExamineAsync(manager, [mounted, $"{mount.Source}/"], ct, running.NodeId);
+            if (facts.MayBeLocal && NodeWithBoth(state, facts) is { } node)
+                throw ApiException.Conflict($"{mount.Source} on node {node} is no longer the folder that service "
+                    + $"{stored.Spec.Name} writes to, and may be an older copy. To keep the deployed data, move its "
+                    + "folder to that path. To switch, first run swarmnet service update --force "
+                    + $"{stored.Spec.Name}{Namespaces.Flag(stored.Namespace)}. If no task writes there, add :ro");
         }
     }
 

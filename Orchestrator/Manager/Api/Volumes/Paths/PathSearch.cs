@@ -50,14 +50,17 @@ internal sealed class PathSearch
     }
 
     /// <summary>Each node reports on the paths together.</summary>
+    /// <param name="only">null for all nodes</param>
     public async Task<PathFacts> ExamineAsync(
-        ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
+        ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct, NodeId? only = null)
     {
         using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);
         var request = new PathStreamRequest { Paths = paths };
         var reports = new ConcurrentDictionary<NodeId, PathReport>();
         await ForEachAsync(
-            manager.State.Nodes.Values.Where(node => node.IsReady && !_silent.ContainsKey(node.Id)), MaxParallel,
+            manager.State.Nodes.Values.Where(
+                node => node.IsReady && !_silent.ContainsKey(node.Id) && (only ?? node.Id) == node.Id),
+            MaxParallel,
             async node =>
             {
                 if (await NodePaths.QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
