@@ -171,6 +171,19 @@ internal sealed class ImageVolumeTests
             isRefused ? Throws.Exception.Message.Contains("has its database in volume app.data-1") : Throws.Nothing);
     }
 
+    [TestCase(true, false, true), TestCase(true, true, false), TestCase(false, false, false)]
+    public void A_database_gets_no_second_replica_unless_it_opts_out(bool isDatabase, bool optsOut, bool isRefused)
+    {
+        _isDatabase = isDatabase;
+        CreateAndWrite();
+        var old = State.Service(_app)!;
+        var labels = optsOut ? old.Spec.Labels.Add("swarmnet.single-writer", "none") : old.Spec.Labels;
+        var next = old with { Spec = old.Spec with { Labels = labels, Mode = old.Spec.Mode with { Replicas = 2 } } };
+
+        Assert.That(() => WriteAdmission.AdmitServices(State, [Change.Update(next)]),
+            isRefused ? Throws.Exception.Message.Contains("a second replica would serve an empty one") : Throws.Nothing);
+    }
+
     [Test]
     public void The_data_leaves_a_paused_node_only_when_the_replica_needs_a_new_task()
     {

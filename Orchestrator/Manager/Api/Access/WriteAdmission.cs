@@ -48,7 +48,7 @@ internal static class WriteAdmission
                 throw ApiException.Conflict(takeover);
             if (UnplaceableUpdate.Problem(state, service) is { } outage)
                 throw ApiException.Conflict(outage);
-            if (CoveredDatabases.Problem(state, service) is { } emptyStart)
+            if (KeptDatabases.Problem(state, service) is { } emptyStart)
                 throw ApiException.Conflict(emptyStart);
         }
         return changes;

@@ -1,18 +1,38 @@
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Keeps a running database from starting empty because a volume or folder is first mounted where it has
-/// written to its image's volume. Nothing is copied to such a mount. Pure.</summary>
-internal static class CoveredDatabases
+/// <summary>Keeps a database that has written to its image's volume from serving an empty data directory. Nothing is
+/// copied to a new mount at that path, or to a second replica. Pure.</summary>
+internal static class KeptDatabases
 {
     /// <param name="state">before the service is stored</param>
     /// <returns>null if the update is allowed</returns>
     public static string? Problem(StateSnapshot state, Service next)
     {
-        if (state.Volumes.IsEmpty || state.Service(next.Id) is not { } old || !DataDefaults.ApplyTo(next.Spec)
-            || !state.ActiveTasksOf(old.Id).Any())
+        if (state.Volumes.IsEmpty || state.Service(next.Id) is not { } old || !DataDefaults.ApplyTo(next.Spec))
+            return null;
+        return NewMountProblem(state, old, next) ?? SecondReplicaProblem(state, old, next);
+    }
+
+    private static string? SecondReplicaProblem(StateSnapshot state, Service old, Service next)
+    {
+        if (next.Spec.Mode.IsGlobal || ServiceOptions.SingleWriter.IsSet(next.Spec)
+            || AutoscaleOptions.MaxConcurrency(old.Spec) > 1 || AutoscaleOptions.MaxConcurrency(next.Spec) < 2)
+            return null;
+        // A sidecar's database belongs to its replica, and several copies show that the service had several servers.
+        var copies = KeptVolumes.Of(state, next.Spec).Where(copy => copy.Owner is { IsDatabase: true, Container: "" });
+        return copies.DistinctBy(copy => copy.Owner!.Slot).ToList() is [var only]
+            ? $"{next.Spec.Name} has its database in volume {only.DisplayName}, and a second replica would serve an "
+                + "empty one: keep one replica. If the servers replicate their data, set --single-writer none"
+            : null;
+    }
+
+    private static string? NewMountProblem(StateSnapshot state, Service old, Service next)
+    {
+        if (!state.ActiveTasksOf(old.Id).Any())
             return null;
         var covered =
             from copy in KeptVolumes.Of(state, old.Spec)
