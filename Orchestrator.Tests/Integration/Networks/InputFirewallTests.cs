@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Orchestrator.Tests.Support.Harness;
 using Orchestrator.Tests.Support.Networks;
 
 namespace Orchestrator.Tests.Integration.Networks;

@@ -85,7 +85,8 @@ internal sealed partial record HostFilter
     /// <summary>Whether <see cref="InputGate"/> would write the same rules.</summary>
     public bool HasSameGate(HostFilter other) =>
         Devices.SequenceEqual(other.Devices) && EngineBridges.SequenceEqual(other.EngineBridges)
-        && (ForwardRules4, ForwardRules6, ClosesIpv6) == (other.ForwardRules4, other.ForwardRules6, other.ClosesIpv6);
+        && ForwardRules4 == other.ForwardRules4 && ForwardRules6 == other.ForwardRules6
+        && ClosesIpv6 == other.ClosesIpv6;
 
     private static InputFilter ToolOf(InputChain chain, HashSet<string> entered)
     {

@@ -17,7 +17,7 @@ internal static partial class IptablesRules
             let options = Option().Matches(line)
             let rule = RuleOf(options.Skip(1), chains)
             where rule is { Ports.IsEmpty: false }
-            select (Chain: options[0].Groups["value"].Value, Rule: rule);
+            select (Chain: options[0].Groups["value"].Value, Rule: rule!);
         return new(
             rules.ToLookup(pair => pair.Chain, pair => pair.Rule), Table: "", "INPUT",
             DropsByDefault: listing.Contains("-P INPUT DROP"));
