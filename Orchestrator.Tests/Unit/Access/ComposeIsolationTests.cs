@@ -30,28 +30,59 @@ public sealed class ComposeIsolationTests
     [Test]
     public async Task A_runtime_is_refused_until_a_node_has_it_and_then_applies_to_its_container()
     {
-        var file = Compose($"runtime: runsc {Sidecar}, runtime: runc");
-        Assert.That(await _cluster.RefusedAsync(1, Deploy, file), Does.Contain("no eligible node has the runtime runsc").And.Contain("daemon.json"));
+        var file = Compose($"runtime: crun {Sidecar}, runtime: runc");
+        Assert.That(await _cluster.RefusedAsync(1, Deploy, file), Does.Contain("no eligible node has the runtime crun").And.Contain("daemon.json"));
 
-        await _cluster.SetRuntimesAsync("runc", "runsc");
+        await _cluster.SetRuntimesAsync("runc", "crun");
         await _cluster.OkAsync(Deploy, file);
-        Assert.That(Web.Spec.ContainerViews().Select(IsolationOptions.Runtime.Of), Is.EqualTo(["runsc", "runc"]));
+        Assert.That(Web.Spec.ContainerViews().Select(IsolationOptions.Runtime.Of), Is.EqualTo(["crun", "runc"]));
 
         await _cluster.SetRuntimesAsync("runc");
         await _cluster.OkAsync("service scale -d shop_web=2");
     }
 
-    [TestCase("gvisor", "handler: runsc")]
-    [TestCase("runsc", null)]
+    [TestCase("light", "handler: crun")]
+    [TestCase("crun", null)]
     public async Task A_runtime_class_applies_to_all_containers_of_a_pod(string name, string? definition)
     {
-        await _cluster.SetRuntimesAsync("runc", "runsc");
+        await _cluster.SetRuntimesAsync("runc", "crun");
         await _cluster.ApplyAsync((definition is null ? "" : ManifestCluster.Object("RuntimeClass", name, definition, "node.k8s.io/v1"))
             + ManifestCluster.Deployment("app", pod: $"runtimeClassName: {name}\n      initContainers: [{{ name: init, image: 'init:1' }}]"));
         await _cluster.ApplyAsync(ManifestCluster.Deployment("later", pod: $"runtimeClassName: {name}"));
 
-        Assert.That(_cluster.Service("app").Spec.ContainerViews().Select(IsolationOptions.Runtime.Of), Is.EqualTo(["runsc", "runsc"]));
-        Assert.That(IsolationOptions.Runtime.Of(_cluster.Service("later").Spec), Is.EqualTo("runsc"));
+        Assert.That(_cluster.Service("app").Spec.ContainerViews().Select(IsolationOptions.Runtime.Of), Is.EqualTo(["crun", "crun"]));
+        Assert.That(IsolationOptions.Runtime.Of(_cluster.Service("later").Spec), Is.EqualTo("crun"));
+    }
+
+    [TestCase($"runtime: runsc {Sidecar}")]
+    [TestCase($"user: app {Sidecar}, runtime: io.containerd.kata.v2")]
+    public async Task A_sandbox_is_refused_in_a_pod_and_an_older_pod_stays_without_it(string keys)
+    {
+        await _cluster.SetRuntimesAsync("runc", "runsc", "io.containerd.kata.v2");
+        Assert.That(await _cluster.RefusedAsync(1, Deploy, Compose(keys)), Does.Contain("a service of its own"));
+
+        await _cluster.OkAsync(Deploy, Compose($"user: app {Sidecar}"));
+        await _cluster.Host.MakeOlderAsync(Web);
+        await _cluster.OkAsync(Deploy, Compose(keys));
+        Assert.That(UnappliedKeys.Of(Web.Spec), Is.EqualTo(["runtime"]));
+    }
+
+    [TestCase("ipc: none", "ipc cannot be applied")]
+    [TestCase("runtime: runsc", "no eligible node has the runtime runsc")]
+    public async Task An_older_service_gains_no_key_after_its_first_deployment(string keys, string refusal)
+    {
+        const string Other = "services: { other: { image: 'app:1' } }";
+        await _cluster.OkAsync(Deploy, Compose());
+        await _cluster.Host.MakeOlderAsync(Web);
+        await _cluster.OkAsync(Deploy, Other);
+        var preview = await _cluster.RunAsync("stack diff --resolve-image never -c - shop", Compose(keys));
+        Assert.That(preview.Out, Does.Contain("swarmnet.unapplied"), "a deployment of other services is not its first");
+
+        await _cluster.OkAsync(Deploy, Compose());
+        await _cluster.OkAsync(Deploy, Compose());
+        await _cluster.OkAsync("stack diff --resolve-image never -c - shop", Compose());
+        Assert.That(Web.Revision, Is.EqualTo(1));
+        Assert.That(await _cluster.RefusedAsync(1, Deploy, Compose(keys)), Does.Contain(refusal));
     }
 
     [Test]

@@ -1,10 +1,12 @@
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Executable.Listeners;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
@@ -69,7 +71,7 @@ public sealed class InspectSocketTests
     public async Task The_socket_refuses_changes_and_credentials_and_reports_each_refusal_for_its_task()
     {
         await using var host = await ApiHost.StartManagerAsync();
-        Expect(201, await host.PostAsync("/services/create", """{"Name":"db","TaskTemplate":{"ContainerSpec":{"Image":"db","Env":["A=hunter2"]}}}"""));
+        Expect(201, await host.PostAsync("/services/create", """{"Name":"db","TaskTemplate":{"ContainerSpec":{"Image":"db","Env":["A=hunter2"]},"LogDriver":{"Name":"splunk","Options":{"splunk-token":"hunter2"}}}}"""));
         Expect(201, await host.PostAsync("/configs/create", """{"Name":"settings","Data":"aHVudGVyMg=="}"""));
         var transport = new TaskTransport(_sockets.Listeners, NullLogger.Instance);
         await using var server = WebServer.Create(NullLoggerFactory.Instance, new ApiAuthenticator(host.Context), kestrel => kestrel.Listen(
@@ -94,6 +96,17 @@ public sealed class InspectSocketTests
         Assert.That(refusals, Has.Count.EqualTo(requests.Length).And.All.StartWith("tool "));
         Assert.That(refusals[0], Is.EqualTo("tool DELETE /services/{id}"));
         await server.StopAsync();
+    }
+
+    [TestCase("""{"Volumes":[{"Mountpoint":"","Options":{"type":"cifs","o":"addr=nas,password=a,hunter2"}}]}""", "cifs")]
+    [TestCase("""{"Mountpoint":"/v","Options":{"device":"me:hunter2@nas:/x","o":"addr=nas,rw,nfsvers=4"}}""", "addr=nas,rw,nfsvers=4")]
+    [TestCase("""{"HostConfig":{"LogConfig":{"Config":{"splunk-token":"hunter2","max-size":"10m"}}}}""", "10m")]
+    [TestCase("""[{"Mounts":[{"VolumeOptions":{"DriverConfig":{"Options":{"key":"hunter2"}}}}],"Options":{"mtu":"1400"}}]""", "1400")]
+    public void Options_of_volume_and_log_drivers_lose_their_credentials(string response, string kept)
+    {
+        var json = JsonNode.Parse(response)!;
+        ReadOnlySocket.Redact(json);
+        Assert.That(json.ToJsonString(), Does.Contain(kept).And.Not.Contain("hunter2"));
     }
 
     [TestCase("cluster")]

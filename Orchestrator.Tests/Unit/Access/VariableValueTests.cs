@@ -108,6 +108,27 @@ public sealed class VariableValueTests
     }
 
     [Test]
+    public async Task Options_of_drivers_are_hidden_like_variables()
+    {
+        const string Spec = """
+            {"Name":"share","TaskTemplate":{"LogDriver":{"Name":"splunk","Options":{"splunk-token":"SECRET","tag":"web"}},
+             "ContainerSpec":{"Image":"app","Mounts":[{"Type":"volume","Source":"files","Target":"/files","VolumeOptions":
+              {"DriverConfig":{"Name":"local","Options":{"type":"cifs","device":"//nas/files","o":"addr=nas,password=SECRET"}}}}]}}}
+            """;
+        Expect(201, await _host.PostAsync("/services/create", Spec.Replace("SECRET", $"first-{Mark}")));
+        Expect(200, await _host.PostAsync(UpdatePath(), Spec.Replace("SECRET", $"second-{Mark}")));
+        var viewer = await _host.CreateUserAsync("guest", "viewer");
+
+        foreach (var path in (string[])["/services/share", $"{Own}/services/share/revisions"])
+            Assert.That((await viewer.GetAsync(path)).Body, Does.Contain("splunk-token").And.Contain("//nas/files").And.Not.Contain(Mark), path);
+        Assert.That((await _deployer.GetAsync($"{Own}/services/share/revisions?showValues=1")).Body, Does.Contain($"password=second-{Mark}"));
+        var copy = (await viewer.GetAsync("/services/share")).Json["Spec"]!.ToJsonString();
+        Assert.That(Expect(400, await _host.PostAsync(UpdatePath(), copy)).Message, Does.Contain("placeholder"));
+
+        string UpdatePath() => $"/services/share/update?version={_host.State.ServiceNamed("share")!.Meta.Version}";
+    }
+
+    [Test]
     public async Task A_user_who_may_update_reads_the_values_and_writes_them_back()
     {
         foreach (var user in (TestUser[])[_deployer, await WebUiTokenAsync("{}")])

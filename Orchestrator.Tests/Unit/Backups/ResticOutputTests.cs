@@ -4,6 +4,18 @@ namespace Orchestrator.Tests.Unit.Backups;
 
 internal sealed class ResticOutputTests
 {
+    [TestCase("key", "(output withheld: it could reveal a short secret)")]
+    [TestCase("s3cret", "minio: unable to open config file: The specified key does not exist: 0123456789ab")]
+    [TestCase("0123456789ab", "minio: unable to open config file: The specified key does not exist: ***")]
+    public void An_error_is_recognized_but_reveals_no_secret_key(string key, string shown)
+    {
+        var exit = new ResticExit(1, ["Fatal: minio: unable to open config file: The specified key does not exist: 0123456789ab"])
+        {
+            Access = new() { AccessKey = "minio", SecretKey = key },
+        };
+        Assert.That((exit.Message, exit.IsRepositoryMissing), Is.EqualTo(($"restic: {shown}", true)));
+    }
+
     [TestCase(10, "anything", true)]
     [TestCase(1, "Fatal: unable to open config file: stat /r/config: no such file or directory", true)]
     [TestCase(1, "Fatal: unable to open config file: Stat: The specified key does not exist.", true)]

@@ -178,6 +178,29 @@ internal sealed class SafeRestoreTests
             Does.Contain(isKept ? $"mounts {target} read-only" : $"gets an empty {target}"));
     }
 
+    [TestCase(true, null)]
+    [TestCase(false, "inspect")]
+    public void The_temporary_service_is_as_isolated_as_the_original(bool isNew, string? mode)
+    {
+        var socket = new Mount { Type = MountType.Bind, Source = "/var/run/docker.sock", Target = "/docker.sock", ReadOnly = true };
+        var task = TemporaryServices.SourceTaskOf(_rig.State, "", "data")!;
+        var revision = _rig.State.Revision(task.ServiceId, task.Revision)!;
+        var labels = revision.Spec.Labels.Add("swarmnet.container-runtime", "runsc");
+        _rig.Cluster.Plane.Apply(Change.Update(revision with
+        {
+            Spec = revision.Spec with
+            {
+                HasSafeDefaults = isNew, Labels = mode is null ? labels : labels.Add("swarmnet.docker-socket", mode),
+                Template = revision.Spec.Template.MapContainers(one => one with { Mounts = one.Mounts.Add(socket) }),
+            },
+        }));
+        var run = _rig.Runs.Single() with { Source = "data", Volume = "spare" };
+        var spec = TemporaryServices.Create(_rig.State, run, default).Select(one => one.Value).OfType<Service>().Single().Spec;
+        Assert.That(DockerSockets.UsesInspect(spec));
+        Assert.That(ContainerRuntimes.Of(spec), Is.EqualTo(["runsc"]));
+        Assert.That(spec.Template.Networks.Single().Network, Is.EqualTo(NodeNetworks.None), "no route to a metadata service");
+    }
+
     [Test]
     public void A_lost_volume_with_a_newer_copy_elsewhere_needs_a_choice([Values] bool isNewer)
     {

@@ -94,19 +94,24 @@ public sealed class DnsDomainTests : IAsyncDisposable
         Assert.That((await _rig.FailedAsync(Wildcard, 0)).Error, Is.EqualTo("lego did not complete the order within 30 minutes"));
     }
 
-    [TestCase("no administrator", "(output withheld: it could reveal a short secret)")]
-    [TestCase("no zone in eu-west-1", "no zone in [B]")]
-    public void A_credential_that_is_a_word_is_not_marked_in_an_error(string error, string expected)
+    [TestCase("A=admin", "no administrator", true)]
+    [TestCase("A=admin1", "user admin1 is unknown", true)]
+    [TestCase("A=x7", "bad key x7", true)]
+    [TestCase("A=example.org:pw1,example.net:pw2", "bad token pw2", true)]
+    [TestCase("A=example.org:pw1", "no zone example.org", false)]
+    [TestCase("AWS_REGION=eu-west-1\nAWS_TTL=60\nA_PRIVATE=false", "false: no zone in eu-west-1 after 60 s", false)]
+    public void An_error_with_a_short_credential_is_withheld_but_not_one_with_a_setting(string data, string error, bool isWithheld)
     {
-        var secret = new Secret { Id = new FileId("id"), Name = "dns", Data = "A=admin\nB=eu-west-1"u8.ToArray() };
+        var expected = isWithheld ? "(output withheld: it could reveal a short secret)" : error;
+        var secret = new Secret { Id = new FileId("id"), Name = "dns", Data = Encoding.UTF8.GetBytes(data) };
         Assert.That(new DnsCredentials(secret).Redact(error), Is.EqualTo(expected));
     }
 
     [Test]
     public void The_last_log_entry_is_redacted_and_yields_the_rate_limit()
     {
-        var secret = new Secret { Id = new FileId("id"), Name = "dns", Data = Encoding.UTF8.GetBytes("A=x/y+z\nB=host:0123456789abcdef") };
-        const string log = "2030/01/01 00:00:00 [INFO] started\n2030/01/01 00:00:01 failed:\n\t/x%2Fy%2Bz?key=other 0123456789abcdef "
+        var secret = new Secret { Id = new FileId("id"), Name = "dns", Data = Encoding.UTF8.GetBytes("A=x/y+z0123456\nB=host:0123456789abcdef") };
+        const string log = "2030/01/01 00:00:00 [INFO] started\n2030/01/01 00:00:01 failed:\n\t/x%2Fy%2Bz0123456?key=other 0123456789abcdef "
             + "urn:ietf:params:acme:error:rateLimited :: retry after 2030-01-02 00:00:00 UTC\n";
         var error = LegoOutput.FailureOf(new ProgramOutcome(1, "", log), new DnsCredentials(secret), "host1", new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
         Assert.That(error.Message, Does.StartWith("lego on host1 exited with code 1: failed: /[A] [B] urn:"));

@@ -54,7 +54,10 @@ public sealed class ClusterEngineTests
     {
         await _host.CreateRoleAsync("monitor", "read:engine");
         var user = await _host.CreateUserAsync("ann", "monitor:*", role);
-        Assert.That((await user.GetAsync("/containers/app/json")).Body, Does.Contain(expected));
+        var body = (await user.GetAsync("/containers/app/json")).Body;
+        Assert.That(body, Does.Contain(expected));
+        foreach (var text in (string[])[body, (await user.GetAsync("/volumes")).Body])
+            Assert.That(text.Contains("hunter2", StringComparison.Ordinal), Is.EqualTo(role == "deployer:*"), text);
     }
 
     [Test]
@@ -296,7 +299,7 @@ public sealed class ClusterEngineTests
             _ when HttpMethods.IsDelete(http.Request.Method) => "[]",
             ["version"] => """{"MinAPIVersion":"1.44"}""",
             ["info"] => """{"Images":2,"Plugins":{"Volume":["local","nfs:latest"]}}""",
-            ["volumes"] => $$"""{"Volumes":[{"Name":"{{own}}"},{"Name":"both"}]}""",
+            ["volumes"] => $$"""{"Volumes":[{"Name":"{{own}}"},{"Name":"both","Options":{"o":"password=hunter2"},"Mountpoint":""}]}""",
             ["containers", "json"] => $$"""
                 [{"Id":"{{own}}","Names":["/{{own}}"],"State":"exited","NetworkSettings":{"Networks":{"needed":{} } },
                   "Ports":[{"PrivatePort":80,"PublicPort":9010,"Type":"tcp"}]},
@@ -304,7 +307,8 @@ public sealed class ClusterEngineTests
                 """,
             ["containers", var name, "json"] when name == own => $$"""{"Id":"1234","Name":"/{{own}}"}""",
             ["containers", "both", "json"] => $$"""{"Id":"{{own}}1","Name":"/both"}""",
-            ["containers", "app", "json"] when own == "b" => """{"Id":"app","Name":"/app","Config":{"Env":["PASSWORD=x"]}}""",
+            ["containers", "app", "json"] when own == "b" =>
+                """{"Id":"app","Name":"/app","Config":{"Env":["PASSWORD=x"]},"HostConfig":{"LogConfig":{"Config":{"token":"hunter2"}}}}""",
             ["containers", "db", "json"] => """{"Id":"db12","Name":"/other"}""",
             ["images", "json"] => """[{"Id":"1","RepoTags":["app:1"]},{"Id":"2","RepoTags":["junk:1"]}]""",
             ["images", _, "get"] or ["images", "load"] => "{}",

@@ -1,5 +1,7 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Executable.Recovery;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
@@ -23,6 +25,7 @@ public sealed class PlainOverlayTests
     [TestCase("allow allow", "wg", "h1, h2", "the joining host")]
     [TestCase("wg,old wg,old", "plain", "the joining host", "the joining host")]
     [TestCase("plain", "old", "h1", "h1")]
+    [TestCase("wg plain", "plain", "the joining host, h2", "the joining host, h1, h2", Description = "h2 lost WireGuard")]
     [TestCase("none plain", "plain", "the joining host, h2", "the joining host, h2")]
     [TestCase("wg plain,left", "plain", "the joining host", "the joining host, h1")]
     public void A_join_with_plain_traffic_is_refused(string nodes, string host, string lacking, string objectors)
@@ -33,19 +36,35 @@ public sealed class PlainOverlayTests
     }
 
     [TestCase("wg wg", "wg")]
+    [TestCase("wg wg,down", "wg")]
     [TestCase("wg", "old")]
     [TestCase("allow", "allow")]
-    [TestCase("wg,allow wg,down", "allow")]
     [TestCase("plain", "none")]
     [TestCase("none none", "plain")]
     [TestCase("loopback loopback", "plain")]
-    [TestCase("plain plain", "plain", Description = "upgraded")]
-    [TestCase("old old", "plain", Description = "during the upgrade")]
-    [TestCase("wg plain,down", "wg")]
     public void A_join_is_accepted(string nodes, string host)
     {
         Start(nodes);
         Assert.That(Join(host), Is.Null);
+    }
+
+    [Test]
+    public void A_node_that_is_down_still_objects()
+    {
+        Start("wg,allow wg,down");
+        Assert.That(Join("allow"), Does.Contain("restart swarmnet on h2").And.Contain("swarmnet node rm"));
+    }
+
+    [TestCase("old old", true)]
+    [TestCase("wg,old old,down", true)]
+    [TestCase("wg,old wg,old", false)]
+    public void An_upgraded_cluster_accepts_joins_only_if_it_had_plain_traffic(string nodes, bool hadTraffic)
+    {
+        Start(nodes);
+        Assert.That(PlainOverlay.RefusalOf(BeforeUpgrade(), RequestOf("plain", "joining")) is null, Is.EqualTo(hadTraffic));
+        Upgrade();
+        plane.ChangeNode("h1", node => With(node, "plain"));
+        Assert.That(Join("plain") is null, Is.EqualTo(hadTraffic));
     }
 
     [TestCase("plain plain,left", true)]
@@ -53,6 +72,7 @@ public sealed class PlainOverlayTests
     public void A_host_that_has_left_may_return_to_the_plain_traffic_that_it_had(string nodes, bool isAccepted)
     {
         Start(nodes);
+        Upgrade();
         Assert.That(Join("plain", "h2") is null, Is.EqualTo(isAccepted));
     }
 
@@ -77,6 +97,7 @@ public sealed class PlainOverlayTests
         Start(nodes);
         plane.ChangeNode("h1", node => node with { Spec = node.Spec with { Role = NodeRole.Manager } });
         var successor = With(new Node { Id = new NodeId("new"), Description = new() { Hostname = "new" } }, "plain");
+        plane.Apply([.. BackupScheduler.AfterClusterRestore(plane.State, plane.Now, "restored")]);
         Assert.That(plane.Propose(SoleManager.Of(plane.State, successor)).Rejection, Is.Null);
         Assert.That((Join("plain") is null, Problem() is not null), Is.EqualTo((hadTraffic, hadTraffic)));
     }
@@ -99,17 +120,33 @@ public sealed class PlainOverlayTests
     private void Start(string nodes)
     {
         plane.AddCluster();
+        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         foreach (var (index, traits) in nodes.Split(' ').Index())
             plane.AddNode($"h{index + 1}", node => With(node, traits));
     }
 
     private string? Problem() => EncryptionProblems.Of(plane.State).SingleOrDefault()?.Finding.Summary;
 
-    private string? Join(string trait, string hostname = "joining") => PlainOverlay.RefusalOf(plane.State, new JoinRequest
+    private StateSnapshot BeforeUpgrade() => StateStore.After(StateSnapshot.Empty, new Transaction
+    {
+        Format = Transaction.CurrentFormat - 1,
+        Changes = [Change.Create(plane.State.Cluster! with { Meta = new() }), .. plane.State.Nodes.Values.Select(node => Change.Create(node with { Meta = new() }))],
+    }, out _)!;
+
+    private void Upgrade()
+    {
+        var migration = FormatMigration.To(Transaction.CurrentFormat, BeforeUpgrade(), new NetworkId("n"), plane.Now);
+        foreach (var cluster in migration.Changes.Select(change => change.Value).OfType<Cluster>())
+            plane.Apply(Change.Update(cluster with { Meta = plane.State.Cluster!.Meta }));
+    }
+
+    private string? Join(string trait, string hostname = "joining") => PlainOverlay.RefusalOf(plane.State, RequestOf(trait, hostname));
+
+    private static JoinRequest RequestOf(string trait, string hostname) => new()
     {
         Hostname = hostname,
         Network = trait == "old" ? null : new() { HasNetworks = trait != "none", HasWireGuard = trait == "wg", AllowsPlainOverlay = trait == "allow" },
-    });
+    };
 
     private Node With(Node node, string traits)
     {

@@ -18,6 +18,10 @@ public sealed record DeploymentDto
     /// <summary>Report changed variables with their values. This needs the permission to update services.</summary>
     public bool ShowValues { get; set; }
 
+    /// <summary>Each service has the label <c>swarmnet.unapplied</c> if its file has keys that isolate and are not
+    /// applied. A service that an earlier version created may then gain no further ones.</summary>
+    public bool ListsUnappliedKeys { get; set; }
+
     /// <summary>Required in a submission.</summary>
     public string? Stack { get; set; }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Networks;
 
 namespace Orchestrator.Control.Backups;
 
@@ -43,6 +44,7 @@ public static class BackupScheduler
         Change.Update(state.Cluster! with
         {
             Restores = state.Cluster.Restores.Add(new() { Id = BackupOwners.RestorePrefix + identity, At = now }),
+            HadPlainOverlay = PlainOverlay.IsInUse(state), // a transaction changes the cluster's record only once
         }),
         .. state.All(StoredKinds.BackupRuns).Values.SelectMany(run => TemporaryServices.Remove(state, run)),
         .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsFinished).Select(Change.Delete),

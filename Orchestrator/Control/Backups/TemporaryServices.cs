@@ -25,6 +25,7 @@ internal static class TemporaryServices
         var spec = new ServiceSpec
         {
             Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
+            HasSafeDefaults = original.HasSafeDefaults, // restricts a read-only Docker socket
             Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !IsInherited(key)))
                 .Add(LabelNames.Semantics, DataDefaults.Swarm), // it must leave no volume behind
             Template = template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
@@ -65,8 +66,8 @@ internal static class TemporaryServices
     public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
         run.UsesTemporaryService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
 
-    private static bool IsInherited(string label) =>
-        ProbeOptions.IsProbeLabel(label) || label == IsolationOptions.Runtime.Label;
+    private static bool IsInherited(string label) => ProbeOptions.IsProbeLabel(label)
+        || label == IsolationOptions.Runtime.Label || label == ServiceOptions.DockerSocket.Label;
 
     /// <summary>False for read-only mounts, anonymous volumes and emptyDir volumes.</summary>
     private static bool IsSharedAndWritable(Mount mount) =>

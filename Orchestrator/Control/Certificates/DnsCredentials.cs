@@ -9,11 +9,6 @@ public sealed partial class DnsCredentials
 {
     private const int MaxBytes = 64 * 1024;
 
-    /// <summary>Shorter values are not redacted: they are settings such as a TTL, and occur in other text.</summary>
-    private const int MinRedactedValue = 4;
-
-    private const int MinRedactedPart = 12;
-
     private readonly SortedDictionary<string, string> _variables = new(StringComparer.Ordinal);
 
     public DnsCredentials(Secret secret) => Problem = Read(secret);
@@ -33,27 +28,41 @@ public sealed partial class DnsCredentials
     [GeneratedRegex("""\?[^\s"]*=[^\s"]*""")]
     private static partial Regex UrlQuery { get; }
 
+    /// <summary>Settings that are no credentials. Any other variable may be one.</summary>
+    [GeneratedRegex("^LEGO_|(^|_)(TTL|TIMEOUT|INTERVAL|RETRIES|REGION|ZONE|ZONE_NAME|ENDPOINT|URL|HOST|PORT|NAMESERVER|"
+        + "MODE|ENVIRONMENT|ALGORITHM|VERSION|AUTH_METHOD)$")]
+    private static partial Regex Setting { get; }
+
     /// <summary>Removes credentials and URL queries from a provider's error, which may quote URLs and responses. A
     /// value may be a list of tokens, so its parts are redacted too.</summary>
+    /// <returns><see cref="ShortSecrets.Withheld"/> if a short credential occurs</returns>
     public string Redact(string text)
     {
         var secrets =
             from variable in _variables
-            where variable.Value.Length >= MinRedactedValue
-            from part in variable.Value.Split(',', ':', '"', ' ', '@').Where(part => part.Length >= MinRedactedPart)
-                .Append(variable.Value)
-            from form in new[] { part, Uri.EscapeDataString(part) }
+            from part in variable.Value.Split(',', ':', '"', ' ', '@').Append(variable.Value)
+            where part.Length >= ShortSecrets.SafeLength
+            from form in FormsOf(part)
             orderby form.Length descending
             select (variable.Key, form);
         foreach (var (name, form) in secrets)
-        {
-            // Other short values, such as a region, are no words that a reader could infer from the text around them.
-            if (ShortSecrets.IsShort(form) && form.All(char.IsLetter) && text.Contains(form, StringComparison.Ordinal))
-                return ShortSecrets.Withheld;
             text = text.Replace(form, $"[{name}]", StringComparison.Ordinal);
-        }
-        return UrlQuery.Replace(text, "");
+        text = UrlQuery.Replace(text, "");
+        return ShortCredentials().SelectMany(FormsOf).Any(form => text.Contains(form, StringComparison.Ordinal))
+            ? ShortSecrets.Withheld
+            : text;
     }
+
+    /// <summary>Whole values, and the tokens of a list of NAME:TOKEN.</summary>
+    private IEnumerable<string> ShortCredentials() =>
+        from variable in _variables
+        where !Setting.IsMatch(variable.Key) && !bool.TryParse(variable.Value, out _)
+        from part in variable.Value.Split(',').Where(item => item.Contains(':', StringComparison.Ordinal))
+            .Select(item => item.Split(':')[^1]).Append(variable.Value)
+        where ShortSecrets.IsShort(part)
+        select part;
+
+    private static string[] FormsOf(string value) => [value, Uri.EscapeDataString(value)];
 
     private string? Read(Secret secret)
     {

@@ -1,4 +1,5 @@
 using System.Net;
+using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Networks;
 
@@ -20,14 +21,16 @@ public static class PlainOverlay
         string[] objectors =
         [
             .. request.Network is { AllowsPlainOverlay: false } ? self : [],
-            .. peers.Where(node => !node.IsDown && Allows(node) == false).Select(NameOf),
+            .. peers.Where(node => Allows(node) == false).Select(NameOf),
         ];
         if (peers.Length == 0 || objectors.Length == 0)
             return null;
         string[] lacking =
             [.. host.HasWireGuard ? [] : self, .. peers.Where(node => !HasWireGuard(node)).Select(NameOf)];
+        string[] down = [.. peers.Where(node => node.IsDown && Allows(node) == false).Select(NameOf)];
+        var removal = down.Length == 0 ? "" : $". If {List(down)} will not return, use swarmnet node rm";
         return $"overlay traffic between nodes would not be encrypted, because WireGuard is missing on {List(lacking)}"
-            + $": {RemedyFor(objectors)}";
+            + $": {RemedyFor(objectors)}{removal}";
     }
 
     /// <summary>A node that has not connected yet, and may turn out to be the joining host's only peer.</summary>
@@ -48,10 +51,15 @@ public static class PlainOverlay
             RemedyFor(nodes.Where(node => Allows(node) == false).Select(NameOf)));
     }
 
-    /// <summary>The cluster has plain traffic that no join has admitted, as after an upgrade or a restore. It must
-    /// still be able to gain and replace hosts. A host that has left and returns counts with its former node.</summary>
+    /// <summary>Decides <see cref="Cluster.HadPlainOverlay"/>. Includes hosts that have left and may return.</summary>
+    public static bool IsInUse(StateSnapshot state) => HasTraffic([.. state.Nodes.Values.Where(IsOnNetwork)]);
+
+    /// <summary>The cluster has brought plain traffic through an upgrade or a restore, and still has it. It must
+    /// be able to gain and replace hosts. A host that has left and returns counts with its former node.</summary>
     private static bool HasUnapprovedTraffic(StateSnapshot state, string joiningHostname)
     {
+        if (state.AllowsNewFields() && state.Cluster is not { HadPlainOverlay: true })
+            return false;
         Node[] nodes =
         [
             .. state.Nodes.Values.Where(node =>

@@ -22,6 +22,15 @@ internal static class IsolationFilters
             "the node's version would allow changes through the read-only mount of the Docker socket",
             $"upgrade the node, or set the label {ServiceOptions.DockerSocket.Label} to read-only or cluster"));
 
+    public static NodeFilter Metadata { get; } = NodeFilter.Of(
+        "cloud metadata", FilterScope.Static,
+        (group, candidate) => !group.Request.BlocksMetadata || candidate.Node.FiltersMetadata(),
+        "blocking of cloud metadata not supported on",
+        RequeueEvents.NodeReady | RequeueEvents.NodeContent | RequeueEvents.TaskPlaced,
+        (_, _) => new(
+            "the node's version would let the task reach a cloud's metadata service",
+            $"upgrade the node, or set the label {IsolationOptions.CloudMetadata.Label} to allow"));
+
     private static string? MissingRuntime(TaskGroupContext group, Candidate candidate)
     {
         foreach (var name in group.Request.Runtimes)

@@ -85,6 +85,7 @@ internal static class NodeFilters
         SecurityFilters.HostAccess,
         IsolationFilters.Runtime,
         IsolationFilters.Socket,
+        IsolationFilters.Metadata,
         NodeFilter.Of("secrets and configs", FilterScope.Static, ProvidesFiles,
             "secrets and configs not supported on", RequeueEvents.NodeReady, (_, _) => RejectionDetails.Files()),
         NodeFilter.Of("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",

@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Scheduling;
@@ -35,6 +36,7 @@ public sealed class SchedulingRequest
         Plugins = NeededPlugins.Of(spec.Template);
         Runtimes = [.. ContainerRuntimes.Of(spec)];
         UsesInspectSocket = DockerSockets.UsesInspect(spec);
+        BlocksMetadata = hasOverlay && MetadataAccess.IsBlocked(current);
         Restrictions = spec.Restrictions | current.Restrictions;
         RequiredCapabilities = SecurityFilters.RequiredCapabilities(spec)
             | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0);
@@ -111,6 +113,9 @@ public sealed class SchedulingRequest
 
     public bool UsesInspectSocket { get; }
 
+    /// <summary>The node's router must keep the tasks from a cloud's metadata service.</summary>
+    public bool BlocksMetadata { get; }
+
     public ImmutableArray<Dependency> Dependencies { get; }
 
     /// <summary>The node attributes to spread over, as in Docker's <c>--placement-pref</c>; outermost first.</summary>
@@ -145,7 +150,7 @@ public sealed class SchedulingRequest
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins, Runtimes,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                [$"{UsesNetworks}/{Networks.IsEmpty}"],
+                [$"{UsesNetworks}/{Networks.IsEmpty}/{BlocksMetadata}"],
                 [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{isPushed}/{UsesInspectSocket}"]);
             return new RankingKey(Strategy, NanoCpus, MemoryBytes, Estimate?.SizeKey ?? 0, otherRequirements);
         }

@@ -38,7 +38,7 @@ internal static class Redeployments
         return newest with
         {
             HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
-            TagBaselines = incoming.TagBaselines,
+            TagBaselines = incoming.TagBaselines, CheckedServices = incoming.CheckedServices,
             StartedOneShots = [.. newest.StartedOneShots.Union(incoming.StartedOneShots)],
             Services = incoming.Services.RemoveAll(item => !keptNames.Contains(item.Spec.Name)),
         };
@@ -51,6 +51,7 @@ internal static class Redeployments
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
             return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
                 && newest.TagBaselines.SequenceEqual(merged.TagBaselines)
+                && newest.CheckedServices.SequenceEqual(merged.CheckedServices)
                 && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;
         // Otherwise both revisions must be equal. IsRedeployment has already compared the specs of their services.
         return Canonical.Same(newest with { Services = [] }, merged with { Services = [] })

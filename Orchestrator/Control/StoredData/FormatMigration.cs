@@ -29,6 +29,8 @@ public static class FormatMigration
             var labels = cluster.Spec.Labels.SetItem(LabelNames.OpenPorts, $"{ports}");
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
         }
+        if (Introduces(Formats.DataDefaults) && PlainOverlay.IsInUse(state))
+            cluster = cluster with { HadPlainOverlay = true };
         // DataSafety is the format of version 0.4. Services created up to the cutoff time keep running without the
         // Compose keys privileged, devices and pid, which versions 0.1 and 0.2 ignored.
         if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } cutoffTime)

@@ -50,6 +50,7 @@ internal sealed class StackDeployment
     private DeploymentDto EmptyDeployment => new()
     {
         Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages, ShowValues = ShowsValues,
+        ListsUnappliedKeys = true,
         UploadServices = [.. StackPaths.UploadServicesOf(_namespaces[0].Changes)], // only Compose stacks have uploads
         ProjectFiles = _namespaces[0].Changes.ProjectFiles,
     };

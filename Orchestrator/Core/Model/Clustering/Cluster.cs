@@ -42,6 +42,10 @@ public sealed record Cluster : StoreObject
     /// <summary>The restores from a cluster backup that led to this cluster, oldest first.</summary>
     [Key(13)] public ImmutableArray<RestoreRecord> Restores { get; init; } = [];
 
+    /// <summary>Nodes exchanged unencrypted overlay traffic at the time of an upgrade or in a restored backup.
+    /// </summary>
+    [Key(14)] public bool HadPlainOverlay { get; init; }
+
     public override string Key => Id.Value;
 
     public override string? UniqueName => DefaultName;

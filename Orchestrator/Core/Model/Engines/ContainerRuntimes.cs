@@ -14,6 +14,12 @@ public static class ContainerRuntimes
             ? []
             : spec.ContainerViews().Select(IsolationOptions.Runtime.Of).Where(name => name.Length > 0).Distinct();
 
+    /// <summary>gVisor and Kata Containers cannot join the namespaces of a pod's pause container under Docker. An
+    /// engine does not report what kind a runtime is, so they are recognized by the names of their programs.</summary>
+    /// <returns>null if the spec has one container, or no such runtime</returns>
+    public static string? SandboxInPod(ServiceSpec spec) => !spec.Template.PodContainers().Any() ? null : Of(spec)
+        .FirstOrDefault(name => name.Split('.', '-', '_').Any(word => word is "runsc" or "gvisor" or "kata"));
+
     public static bool HasRuntime(this Node node, string name) =>
         node.Description.Plugins.Contains($"{PluginType}/{name}");
 

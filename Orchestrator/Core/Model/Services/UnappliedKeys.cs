@@ -22,7 +22,7 @@ public static class UnappliedKeys
     public static string AdviceFor(string key) => key switch
     {
         Runtime => "add the runtime to \"runtimes\" in /etc/docker/daemon.json on the service's nodes, and deploy "
-            + "again as a user with the permission \"use privileged\"",
+            + "again as a user with the permission \"use privileged\"; a sandbox needs a service with one container",
         "network_mode" => "use none, or service:NAME for a service of the stack, without the key networks",
         "userns_mode" => $"remove the key, set userns-remap {OnNodes}",
         "cgroup_parent" => "remove the key, and set deploy.resources.limits",

@@ -60,6 +60,10 @@ public sealed record StackRevision : StoreObject, INamespaced
     /// <summary>The names of the one-shots whose runs it has started.</summary>
     [Key(20)] public ImmutableArray<string> StartedOneShots { get; init; } = [];
 
+    /// <summary>The services without <see cref="ServiceSpec.HasSafeDefaults"/> that a client has deployed with their
+    /// <see cref="UnappliedKeys"/>, so they may gain no others. Ordered.</summary>
+    [Key(21)] public ImmutableArray<string> CheckedServices { get; init; } = [];
+
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
     public override string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";

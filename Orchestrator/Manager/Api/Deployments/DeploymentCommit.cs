@@ -1,6 +1,7 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -160,6 +161,7 @@ internal sealed class DeploymentCommit
             Author = context.State.Access is null ? "" : _manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             StartedOneShots = oneShots.Started,
+            CheckedServices = FirstDeployments.ToStore(context.State, revision),
             Deployment = revision.Deployment! with
             {
                 StartedAt = context.Now, UploadServices = RequiredUploads.ToStore(context.State, revision),

@@ -31,6 +31,11 @@ internal sealed class DeploymentWriter(ApiContext api, ManagerContext manager, D
         var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] }
             .WithOrigin(manager, deployment.ClientLogin, RevisionOrigin.FromDto(deployment.Commit));
         revision = DeploymentMapper.WithUploads(revision, deployment.UploadServices ?? []);
+        if (deployment.ListsUnappliedKeys)
+            revision = revision with
+            {
+                CheckedServices = [.. _requests.Where(one => one.WritesService).Select(one => one.Name)],
+            };
         var batch = new Batch(_requests, _requests.ConvertAll(request => request.ToWrite(ct)), revision);
         var run = new DeploymentRun(manager, stack, StackNamespaces)
         {

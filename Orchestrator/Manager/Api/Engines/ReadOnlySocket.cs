@@ -2,10 +2,11 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Removes environment variables and file contents from the read-only socket's responses.
+/// <summary>Removes variables, driver options and file contents from the read-only socket's responses.
 /// <see cref="AccessRole.ReadOnlySocket"/> has already denied all changes.</summary>
 internal static class ReadOnlySocket
 {
@@ -20,7 +21,7 @@ internal static class ReadOnlySocket
             throw ApiException.Forbidden(
                 $"a read-only socket serves only Docker's routes{InspectSocket.HintFor(http)}");
         InspectSocket.RequireNoConfigData(http);
-        if (!isReadOnly || Unredacted.Contains(http.RequiredPermission()?.Kind) || InspectSocket.ShowsVariables(http))
+        if (isReadOnly ? Unredacted.Contains(http.RequiredPermission()?.Kind) : !HidesVolumeOptions(http))
         {
             await next(http);
             return;
@@ -42,20 +43,35 @@ internal static class ReadOnlySocket
         buffer.Position = 0;
         if (buffer.Length == 0 || await JsonNode.ParseAsync(buffer) is not { } json)
             return;
-        Redact(json);
+        if (isReadOnly && !InspectSocket.ShowsVariables(http))
+            Redact(json);
+        else
+            DriverOptions.HideIn(json);
         await JsonTree.RespondAsync(http, json, http.Response.StatusCode);
     }
 
     public static void Redact(JsonNode? node)
     {
+        DriverOptions.HideIn(node);
+        RemoveVariablesAndData(node);
+    }
+
+    /// <summary>An engine's volumes may be forwarded unparsed, so a user's responses are also filtered here.</summary>
+    private static bool HidesVolumeOptions(HttpContext http) => http.RequiredPermission() is { Verb: Verb.Read }
+        && (http.Request.Path.StartsWithSegments("/volumes", StringComparison.OrdinalIgnoreCase)
+            || http.Request.Path.StartsWithSegments("/system/df", StringComparison.OrdinalIgnoreCase))
+        && VariableValues.AreHiddenInEngines(http);
+
+    private static void RemoveVariablesAndData(JsonNode? node)
+    {
         foreach (var item in node.Items())
-            Redact(item);
+            RemoveVariablesAndData(item);
         foreach (var (name, value) in node.Members())
             if (name == "Env" && value is JsonArray variables)
                 variables.Clear();
             else if (name == "Data" && value is JsonValue)
                 node!.AsObject().Remove(name);
             else if (name != "Labels")
-                Redact(value);
+                RemoveVariablesAndData(value);
     }
 }

@@ -13,11 +13,16 @@ internal static class IsolationAdmission
     public static void Admit(StateSnapshot state, Service next)
     {
         var stored = state.RevisionsOf(next.Id).Select(revision => revision.Spec);
-        RequireAppliedKeys(state, next.Spec, stored);
+        RequireAppliedKeys(state, next);
         if (!state.AllowsNewFields() && NeedsUpgradedManagers(next.Spec) && !stored.Any(NeedsUpgradedManagers))
             throw ApiException.Unavailable(
                 $"service {next.Spec.Name}: an older manager would ignore its runtime, socket mode or "
                 + $"{IsolationOptions.CloudMetadata.Label}: upgrade all managers first", ErrorCodes.UpgradeRequired);
+        if (ContainerRuntimes.SandboxInPod(next.Spec) is { } sandbox
+            && stored.All(spec => ContainerRuntimes.SandboxInPod(spec) is null))
+            throw ApiException.Bad($"service {next.Spec.Name}: the runtime {sandbox} gives each container a kernel of "
+                + "its own, so it cannot share a pod's network with sidecars or init containers: run that container "
+                + "as a service of its own, or remove the runtime");
         foreach (var name in ContainerRuntimes.Of(next.Spec))
             if (!stored.SelectMany(ContainerRuntimes.Of).Contains(name) && !CanRun(state, next.Spec, name))
                 throw ApiException.Bad($"service {next.Spec.Name}: no eligible node has the runtime {name}: on a node "
@@ -36,14 +41,15 @@ internal static class IsolationAdmission
 
     /// <summary>The file of an older service may always have had such keys. Its first deployment records them.
     /// </summary>
-    private static void RequireAppliedKeys(StateSnapshot state, ServiceSpec spec, IEnumerable<ServiceSpec> stored)
+    private static void RequireAppliedKeys(StateSnapshot state, Service next)
     {
+        var (spec, old) = (next.Spec, state.Service(next.Id));
         if (UnappliedKeys.Of(spec) is not [_, ..] keys)
             return;
-        var recorded = stored.SelectMany(UnappliedKeys.Of).ToList();
         // Until all managers are upgraded, a new service lacks the mark too.
-        var isOlder = !spec.HasSafeDefaults && (stored.Any() || state.AllowsNewFields());
-        if (!(isOlder && recorded.Count == 0) && keys.Except(recorded).ToList() is [_, ..] added)
+        if (old is null ? !spec.HasSafeDefaults && state.AllowsNewFields() : FirstDeployments.IsPending(state, old))
+            return;
+        if (keys.Except(old is null ? [] : FirstDeployments.KeysOf(state, old)).ToList() is [_, ..] added)
             throw ApiException.Bad($"service {spec.Name} would run less isolated than its file says: " + string.Join(
                 "; ", added.Select(key => $"{key} cannot be applied: {UnappliedKeys.AdviceFor(key)}")));
     }

@@ -11,6 +11,8 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class SpecDifferences
 {
     private const string Variables = "TaskTemplate.ContainerSpec.Env";
+    private const string Mounts = "TaskTemplate.ContainerSpec.Mounts";
+    private const string LogOptions = "TaskTemplate.LogDriver.Options.";
 
     /// <summary>Lists that are compared as a whole, not item by item.</summary>
     private static readonly string[] Commands =
@@ -59,7 +61,12 @@ internal static class SpecDifferences
         else if ((before ?? after) is JsonArray && (after ?? before) is JsonArray)
             CompareLists(field, Items(before), Items(after), showsValues, changes);
         else
-            changes.Add(new SpecChangeDto { Field = field, Before = Text(before), After = Text(after) });
+            changes.Add(new SpecChangeDto { Field = field, Before = Shown(before), After = Shown(after) });
+
+        string? Shown(JsonNode? node) =>
+            !showsValues && field.StartsWith(LogOptions, StringComparison.Ordinal) && Text(node) is { } value
+                ? DriverOptions.Hide(field[LogOptions.Length..], value)
+                : Text(node);
     }
 
     private static void CompareLists(
@@ -79,7 +86,20 @@ internal static class SpecDifferences
             changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = Shown(item) }));
         }
 
-        string Shown(string item) => field == Variables && !showsValues ? VariableValues.Hide(item) : item;
+        string Shown(string item) => (field, showsValues) switch
+        {
+            (Variables, false) => VariableValues.Hide(item),
+            (Mounts, false) => WithoutCredentials(item),
+            _ => item,
+        };
+    }
+
+    private static string WithoutCredentials(string mount)
+    {
+        var json = JsonNode.Parse(mount)!;
+        DriverOptions.HideIn(json);
+        // JSON escapes the angle brackets.
+        return json.ToJsonString().Replace(@"\u003Chidden\u003E", HiddenValues.Placeholder, StringComparison.Ordinal);
     }
 
     private static IEnumerable<string> Names(JsonNode? node) =>

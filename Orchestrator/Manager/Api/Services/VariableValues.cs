@@ -48,12 +48,17 @@ internal static class VariableValues
     /// them. The body is not validated yet, so its lists may contain null.</summary>
     public static void Restore(TaskSpecDto? sent, TaskTemplate stored)
     {
+        DriverOptions.Restore(sent?.LogDriver, stored.LogDriver);
         RestoreIn(sent?.ContainerSpec, stored.Container);
         foreach (var container in (sent?.Pod?.Containers ?? []).OfType<PodContainerDto>())
             RestoreIn(container.ContainerSpec, stored.PodContainer(container.Name)?.Container);
 
         static void RestoreIn(ContainerSpecDto? container, ContainerSpec? existing)
         {
+            foreach (var mount in (container?.Mounts ?? []).OfType<MountDto>())
+                DriverOptions.Restore(
+                    mount.VolumeOptions?.DriverConfig,
+                    existing?.Mounts.FirstOrDefault(old => old.Target == mount.Target)?.Volume?.Driver);
             if (container?.Env is not { } entries || existing is null)
                 return;
             var originals = existing.Env.ToLookup(Hide, StringComparer.Ordinal);
@@ -70,12 +75,15 @@ internal static class VariableValues
     /// <summary>For an engine's inspection of a container. The sockets of tasks have their own rules.</summary>
     public static void HideInInspected(HttpContext http, JsonNode container)
     {
-        var caller = Caller.Of(http);
-        if (RawConnection.KindOf(http) == ApiSocketKind.Daemon && container.Field("Config") is JsonObject config
-            && config.Field("Env") is JsonArray
-            && !caller.Has(Update, Namespaces.All) && !caller.Has(new(Verb.Create, "container")))
+        if (!AreHiddenInEngines(http))
+            return;
+        DriverOptions.HideIn(container);
+        if (container.Field("Config") is JsonObject config && config.Field("Env") is JsonArray)
             config.Set("Env", config.Texts("Env").Select(Hide).ToJson());
     }
+
+    public static bool AreHiddenInEngines(HttpContext http) => RawConnection.KindOf(http) == ApiSocketKind.Daemon
+        && !Caller.Of(http).Has(Update, Namespaces.All) && !Caller.Of(http).Has(new(Verb.Create, "container"));
 
     /// <summary>Keeps a spec that was read without values from replacing a password with the placeholder.</summary>
     /// <exception cref="ApiException">an entry that is not stored yet has the placeholder</exception>
@@ -91,12 +99,15 @@ internal static class VariableValues
     private static TaskTemplate Hide(TaskTemplate template) => template with
     {
         Container = Hide(template.Container),
+        LogDriver = DriverOptions.Hide(template.LogDriver),
         Pod = template.Pod is not { } pod ? null : pod with
         {
             Containers = [.. pod.Containers.Select(one => one with { Container = Hide(one.Container) })],
         },
     };
 
-    private static ContainerSpec Hide(ContainerSpec container) =>
-        container with { Env = [.. container.Env.Select(Hide)] };
+    private static ContainerSpec Hide(ContainerSpec container) => container with
+    {
+        Env = [.. container.Env.Select(Hide)], Mounts = [.. container.Mounts.Select(DriverOptions.Hide)],
+    };
 }

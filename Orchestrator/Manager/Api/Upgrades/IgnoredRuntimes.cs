@@ -18,7 +18,7 @@ internal static class IgnoredRuntimes
         // Manifests with a runtime class were always refused.
         if (old.Spec.HasSafeDefaults || spec.Labels.ContainsKey(WorkloadLabels.Origin)
             || !ContainerRuntimes.Of(spec).Any() || ContainerRuntimes.Of(old.Spec).Any()
-            || CanApply(manager, old, spec))
+            || !MayHaveHadKey(manager.State, old) || CanApply(manager, old, spec))
             return spec;
         var label = IsolationOptions.Runtime.Label;
         var keys = UnappliedKeys.Format([.. UnappliedKeys.Of(spec), UnappliedKeys.Runtime]);
@@ -42,6 +42,9 @@ internal static class IgnoredRuntimes
                 + $"To apply the key, {UnappliedKeys.AdviceFor(UnappliedKeys.Runtime)}"]
             : [];
 
+    private static bool MayHaveHadKey(StateSnapshot state, Service old) =>
+        UnappliedKeys.Of(old.Spec).Contains(UnappliedKeys.Runtime) || FirstDeployments.IsPending(state, old);
+
     private static bool CanApply(ManagerContext manager, Service old, ServiceSpec spec)
     {
         var state = manager.State;
@@ -49,7 +52,7 @@ internal static class IgnoredRuntimes
         var tasks = state.ActiveTasksOf(old.Id).Any() ? state.ActiveTasksOf(old.Id) : state.TasksOf(old.Id).Values;
         var nodes = tasks.Select(task => state.Node(task.NodeId)).OfType<Node>()
             .Where(node => NodeEligibility.Allows(node, spec)).ToList();
-        return state.AllowsNewFields()
+        return state.AllowsNewFields() && ContainerRuntimes.SandboxInPod(spec) is null
             && HostPermissions.OfRuntimes(spec, state).All(need => manager.Caller.Has(need.Permission))
             && ContainerRuntimes.Of(spec).All(name =>
                 IsolationAdmission.CanRun(state, spec, name) && nodes.TrueForAll(node => node.HasRuntime(name)));

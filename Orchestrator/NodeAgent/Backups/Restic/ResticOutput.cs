@@ -1,10 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Orchestrator.Core.Security;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>How restic exited. Version 0.14 exits with 1 for every failure, so error texts are matched too.</summary>
-/// <param name="Errors">the last lines of its standard error, without credentials</param>
+/// <param name="Errors">the last lines of its standard error; <see cref="Redact"/> a line to quote it</param>
 internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 {
     public const int Incomplete = 3;
@@ -16,6 +17,8 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 
     /// <summary>There was an error other than a file being deleted during the backup.</summary>
     public bool HasReadErrors { get; init; }
+
+    public ResticAccess Access { private get; init; } = new();
 
     /// <summary>The storage responded, and has no repository. An unreachable server does not count.</summary>
     public bool IsRepositoryMissing => Code == NoRepositoryCode || (Code != 0 && Errors.Any(line =>
@@ -33,7 +36,8 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
             if (Code == WrongPasswordCode || Mentions("wrong password or no key found"))
                 return "the password does not open the repository: check the password secret";
             var lines = Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line)) // from the fatal error, if any
-                .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal)).Distinct();
+                .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal))
+                .Select(Redact).Distinct();
             var text = string.Join("; ", lines).Replace("Fatal: ", "", StringComparison.Ordinal);
             if (Mentions("no space left on device"))
                 text = "a disk is full. The retention applies only after a successful backup, so enlarge the "
@@ -48,6 +52,18 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
     {
         if (Code != 0)
             throw new ResticException(Message) { IsLocked = IsLocked };
+    }
+
+    /// <summary>A server may echo a key in its error. A short access key stays: it only names the account, is often
+    /// also the name of the server or bucket, and a placeholder would not conceal it.</summary>
+    public string Redact(string line)
+    {
+        if (ShortSecrets.IsShort(Access.SecretKey) && line.Contains(Access.SecretKey, StringComparison.Ordinal))
+            return ShortSecrets.Withheld;
+        foreach (var key in (ReadOnlySpan<string>)[Access.SecretKey, Access.AccessKey])
+            if (key.Length >= ShortSecrets.SafeLength)
+                line = line.Replace(key, "***", StringComparison.Ordinal);
+        return line;
     }
 
     private static bool IsFatal(string line) => line.Contains("Fatal: ", StringComparison.Ordinal);

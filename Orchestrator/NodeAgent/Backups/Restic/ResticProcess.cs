@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Orchestrator.Core.Primitives.Linux;
-using Orchestrator.Core.Security;
 using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
@@ -81,7 +80,7 @@ internal sealed class ResticProcess(
         var exit = await errors with { Code = process.ExitCode };
         if (!isStalled)
             return exit;
-        var firstError = exit.Errors.IsEmpty ? "" : $" ({exit.Errors[0]})";
+        var firstError = exit.Errors.IsEmpty ? "" : $" ({exit.Redact(exit.Errors[0])})";
         throw new ResticException(
             $"restic made no progress for {DurationSyntax.Format(stallLimit)}: "
             + $"check that this node can reach {access.Location}{firstError}");
@@ -181,22 +180,11 @@ internal sealed class ResticProcess(
                 var permanent = ResticOutput.PermanentError(line);
                 if (permanent is not null)
                     process.Kill(); // safe, because restic has not locked the repository yet
-                lines.Enqueue(Redacted(permanent ?? line));
+                lines.Enqueue(permanent ?? line);
                 if (lines.Count > MaxErrorLines)
                     lines.Dequeue();
             }
         }, CancellationToken.None);
-        return new ResticExit(0, [.. lines]) { HasReadErrors = hasReadErrors };
-    }
-
-    /// <summary>A server may echo a key in its error. Short keys are not redacted: that would garble text.</summary>
-    private string Redacted(string line)
-    {
-        foreach (var secret in (ReadOnlySpan<string>)[access.SecretKey, access.AccessKey])
-            if (secret.Length >= 8 && line.Contains(secret, StringComparison.Ordinal))
-                line = secret == access.SecretKey && ShortSecrets.IsShort(secret)
-                    ? ShortSecrets.Withheld
-                    : line.Replace(secret, "***", StringComparison.Ordinal);
-        return line;
+        return new ResticExit(0, [.. lines]) { HasReadErrors = hasReadErrors, Access = access };
     }
 }

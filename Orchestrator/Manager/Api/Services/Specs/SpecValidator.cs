@@ -33,6 +33,7 @@ internal static class SpecValidator
             throw ApiException.Bad(problem);
         PodValidator.Check(spec, before);
         ScratchValidator.RequireSameOptions(spec.Template);
+        DriverOptions.RejectHidden(spec.Template);
         DependencyValidator.Check(spec);
         AttachmentValidator.Check(spec.Template.Networks);
         if (!JobSchedule.TryParse(spec, out _, out var schedule) && schedule.Length > 0)
