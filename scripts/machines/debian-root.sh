@@ -18,7 +18,7 @@ apt=(apt-get -qq -o "Dir::Etc::sourcelist=$root/etc/apt/sources.list" -o Dir::Et
   -o "Dir::Cache=$root/var/cache/apt" -o "Dir::Cache::archives=$repository")
 "${apt[@]}" update --error-on=any
 "${apt[@]}" install --download-only --no-install-recommends -y \
-  docker.io nftables iproute2 conntrack wireguard-tools ca-certificates apparmor curl restic
+  docker.io nftables iproute2 conntrack wireguard-tools ca-certificates apparmor curl restic ufw
 (cd "$repository" && dpkg-scanpackages . >Packages)
 
 echo 'deb [trusted=yes] file:/srv/repository ./' >"$root/etc/apt/sources.list"

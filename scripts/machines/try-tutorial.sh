@@ -5,6 +5,7 @@
 #   try-tutorial.sh RELEASE    the folder that scripts/release.sh wrote. KEEP=1 leaves the lab running.
 #
 # The lab serves the release and an S3 bucket. A local repository replaces Debian's, and loaded images Docker Hub.
+# The host of the tutorial's domain has ufw.
 set -euo pipefail
 release=$(realpath -e "${1:?usage: try-tutorial.sh RELEASE}")
 cd "$(dirname "$0")/../.."
@@ -48,6 +49,14 @@ prepare_host() { # Docker gets the database's image as soon as it is installed.
   ! on "$1" sh -c 'command -v docker || command -v dotnet' || fail "host$1 is not fresh"
 }
 
+enable_ufw() { # with the tutorial's open ports
+  on "$1" sh -ec "apt-get update; apt-get install -y --no-install-recommends ufw
+    for port in 22/tcp 80/tcp 443/tcp; do ufw allow \$port; done
+    ufw allow from $LAB_NET.0/24 to any port 2377 proto tcp
+    ufw allow from $LAB_NET.0/24 to any port 4789 proto udp
+    ufw --force enable" >"$LAB/ufw.log" 2>&1 || fail "$(tail "$LAB/ufw.log")"
+}
+
 prepare_laptop() {
   scripts/machines/lab-boot create 4
   scripts/machines/lab-boot start 4
@@ -81,6 +90,7 @@ scripts/lab hosts 4
 serve
 prepare_laptop
 for i in 1 2 3; do prepare_host $i; done
+enable_ufw 1
 
 step "the tutorial"
 sed "s|RELEASE_URL|$url|; s|BUCKET_URL|http://$server:8333/backups|" docs/start/tutorial.md | follow | tee "$LAB/output"
