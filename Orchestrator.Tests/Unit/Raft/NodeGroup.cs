@@ -17,6 +17,9 @@ internal sealed class NodeGroup : IAsyncDisposable
     private const ulong Incarnation = 7;
     private const int MaxTicks = 4000;
 
+    /// <summary>A round waits for the library's thread, but one that only the next heartbeat requests needs the clock.</summary>
+    private const int MaxRoundPolls = 50;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryDirectory _directory = new();
@@ -107,6 +110,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     /// <summary>Waits until all members and the network are idle.</summary>
     public async Task SettleAsync()
     {
+        var roundPolls = 0;
         for (var quiet = 0; quiet < 3;)
         {
             var before = Network.Sent;
@@ -114,8 +118,9 @@ internal sealed class NodeGroup : IAsyncDisposable
                 await member.TurnAsync().WaitAsync(Timeout);
             var isQuiet = Network.IsIdle && Network.Sent == before
                 && _members.All(member => !member.IsRunning || member.HasNoPendingWork);
-            quiet = isQuiet ? quiet + 1 : 0;
-            if (_members.Exists(member => member is { IsRunning: true, IsCampaigning: true }))
+            var awaitsRound = isQuiet && _members.Exists(member => member is { IsRunning: true, AwaitsRound: true }) && roundPolls++ < MaxRoundPolls;
+            quiet = isQuiet && !awaitsRound ? quiet + 1 : 0;
+            if (awaitsRound || _members.Exists(member => member is { IsRunning: true, IsCampaigning: true }))
                 await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System); // the library's timer runs on the system's clock
             else if (!isQuiet)
                 await Task.Yield();
@@ -176,6 +181,8 @@ internal sealed class GroupMember(
 
     public bool HasNoPendingWork => !_awaitsLibrary && Status is { IsWriting: false } status && status.AppliedIndex == status.CommitIndex;
 
+    public bool AwaitsRound { get; private set; }
+
     public bool IsCampaigning => _awaitsLibrary && Status.Role != RaftRole.Leader;
 
     /// <summary>Null while this member is not the leader.</summary>
@@ -231,5 +238,5 @@ internal sealed class GroupMember(
         Node.ProposeAsync(Encoding.UTF8.GetBytes(command), ct).AsTask();
 
     /// <summary>Completes after one iteration of the node's loop.</summary>
-    public Task TurnAsync() => Node.CallAsync(core => _awaitsLibrary = core.Library.IsAwaited, default);
+    public Task TurnAsync() => Node.CallAsync(core => (_awaitsLibrary, AwaitsRound) = (core.Library.IsAwaited, core.Library.AwaitsRound), default);
 }

@@ -21,6 +21,9 @@ internal sealed class LibraryPort(RaftState state, Election election, FollowerSt
         RaftRole.Leader => state.Leading!.AwaitsCommit,
     };
 
+    /// <inheritdoc cref="Replication.AwaitsRound"/>
+    public bool AwaitsRound => state.Leading?.Replication.AwaitsRound == true;
+
     // The log
 
     /// <returns>null if the entry is compacted or does not exist</returns>

@@ -15,6 +15,10 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     /// <summary>The library has something to send, or to learn, in another round.</summary>
     public bool IsRoundDue { get; set; }
 
+    /// <summary>A voter lacks entries, and no round waits for a peer.</summary>
+    public bool AwaitsRound =>
+        table.Members.Any(NeedsRound) && !table.Members.Any(progress => progress.InFlight is { IsAwaited: true });
+
     /// <summary>The number of the latest read round, which every append carries.</summary>
     public ulong ReadRound { get; set; }
 

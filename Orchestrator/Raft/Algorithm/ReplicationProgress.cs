@@ -81,6 +81,8 @@ internal sealed class SentAppend(ulong previous, LogPosition end)
 
     public int Age { get; set; }
 
+    public bool IsAwaited => _answer is not null;
+
     public void Await(Action<AppendOutcome> answer) => _answer = answer;
 
     /// <returns>false if the library does not wait for this append</returns>
