@@ -126,12 +126,16 @@ public sealed class ServiceOptionsTests
 
     [Test]
     public void Effective_and_generated_labels_are_accepted() => Assert.That(
-        IneffectiveLabels.Of(Spec("exclusive=true slot=1", "exclusive=true network-from=db task.id=a")), Is.Empty);
+        IneffectiveLabels.Of(Spec("exclusive=true unapplied=runtime", "exclusive=true network-from=db task.id=a")), Is.Empty);
 
     [Test]
-    public void Every_other_label_is_classified() => Assert.That(
-        LabelNames.OfCluster.Concat(LabelNames.OfNode).Concat(LabelNames.Generated).Concat([LabelNames.Prefix, LabelNames.SwarmModeTaskId, LabelNames.Semantics, LabelNames.SwarmSemantics]),
-        Is.EquivalentTo(typeof(LabelNames).GetFields().Select(field => (string)field.GetRawConstantValue()!)));
+    public void Only_the_labels_that_a_service_can_carry_are_accepted_on_one() => Assert.That(
+        from field in typeof(LabelNames).GetFields()
+        let label = (string)field.GetRawConstantValue()!
+        where label.StartsWith(LabelNames.Prefix, StringComparison.Ordinal)
+        where !IneffectiveLabels.Of(Spec($"{label[LabelNames.Prefix.Length..]}=1")).Any()
+        select label,
+        Is.EquivalentTo(new[] { LabelNames.Semantics, LabelNames.Unapplied }));
 
     private static ServiceSpec Spec(string service, string container = "") => new()
     {

@@ -24,6 +24,13 @@ internal sealed class UnknownLabelTests : RouteFixture
     [TestCase($"service update --dry-run --label-add {Misspelled}=users web", Nearest)]
     [TestCase("node update --label-add swarmnet.wieght=2 manager1", "Did you mean swarmnet.weight?")]
     [TestCase("network create -d overlay --label swarmnet.allow-from=none net", "set it as a service label")]
+    [TestCase($"{New} -d -l swarmnet.runtime=runsc app", "Did you mean swarmnet.container-runtime?")]
+    [TestCase($"{New} -d --container-label swarmnet.runtime=runsc app", "Did you mean swarmnet.container-runtime?")]
+    [TestCase($"{New} -d -l swarmnet.namespace=shop app", "service label swarmnet.namespace")]
+    [TestCase($"{New} -d -l swarmnet.world-writable=true app", "service label swarmnet.world-writable")]
+    [TestCase($"{New} -d --mount src=data,dst=/data,volume-label=swarmnet.version=1 app", "volume label swarmnet.version")]
+    [TestCase("node update --label-add swarmnet.slot=2 manager1", "Did you mean swarmnet.slots?")]
+    [TestCase("network create -d overlay --label swarmnet.namespace=shop net", "network label swarmnet.namespace")]
     public async Task A_command_is_refused(string line, string advice)
     {
         await Host.CreateServiceAsync("web");
@@ -95,6 +102,15 @@ internal sealed class UnknownLabelTests : RouteFixture
         Assert.That(await ProblemsAsync("label"), Is.Empty);
         await SucceedAsync("service rollback -d --to 2 shop_web");
         Assert.That(LabelOf("shop_web", "domain.basic_auth"), Is.EqualTo("users"));
+    }
+
+    [Test]
+    public async Task A_stored_label_that_is_generated_only_for_other_objects_has_a_problem()
+    {
+        await DeployFileAsync(Stack(""));
+        await StoreLabelsAsync("shop_web", "swarmnet.runtime=runsc");
+        await SucceedAsync(Update("shop_web", "--replicas 2"));
+        Assert.That(await ProblemsAsync("label"), Does.Contain("Did you mean swarmnet.container-runtime?"));
     }
 
     private static string Stack(string keys) => $"services:\n  db: {{ image: app }}\n  web: {{ image: app, {keys} }}\n";

@@ -97,15 +97,6 @@ public static class LabelNames
         [DownAfter, OpenPorts, Overcommit, RescheduleAfter, SuspectAfter, MemoryEviction, UsageWeights];
 
     public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
-
-    /// <summary>Set by swarmnet itself. Tools copy them into specs, which is accepted.</summary>
-    public static ImmutableArray<string> Generated { get; } =
-    [
-        NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
-        ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
-        DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure, RestartsWith,
-        NewMounts, EngineDown, Unapplied, VolumeNames,
-    ];
 }
 
 public static class PlaceholderPurposes

@@ -25,36 +25,49 @@ public static class IneffectiveLabels
         PrometheusLabels.Url,
     ];
 
-    /// <summary>swarmnet writes these itself, and tools copy them from one object to another.</summary>
-    private static readonly FrozenSet<string> Generated = LabelNames.Generated.Concat(
+    /// <summary>swarmnet writes these itself, and tools copy them from one container to another. On other kinds of
+    /// objects, such a name is a mistake.</summary>
+    private static readonly FrozenSet<string> OfContainers =
     [
-        HiddenValues.Label, FileLabels.AllowEmpty, UploadNames.PathLabel, UploadNames.UmaskLabel,
-        StackLabels.AnonymousVolume, StackLabels.IfDeclared, ContainerOptions.WorldWritableLabel,
-        ContainerOptions.SingleCopyLabel,
-    ]).Except(ServiceLabels).ToFrozenSet();
+        LabelNames.ClusterId, LabelNames.TaskId, LabelNames.PodContainer, LabelNames.Namespace,
+        LabelNames.StandaloneId, LabelNames.Placeholder, LabelNames.VolumeNames, LabelNames.PendingNetworks,
+        LabelNames.NewMounts, LabelNames.Tty, LabelNames.RestartsWith, HiddenValues.Label,
+    ];
+
+    private static readonly FrozenSet<string> OfVolumes =
+    [
+        LabelNames.VolumeId, UploadNames.PathLabel, StackLabels.AnonymousVolume, StackLabels.IfDeclared,
+        ContainerOptions.WorldWritableLabel, ContainerOptions.SingleCopyLabel,
+    ];
+
+    private static readonly FrozenSet<string> OfServices = [.. ServiceLabels, LabelNames.Unapplied];
+
+    /// <summary>With service options, because Kustomize and Helm give the same labels to all objects.</summary>
+    private static readonly string[] OfFiles =
+        [FileLabels.AllowEmpty, UploadNames.PathLabel, UploadNames.UmaskLabel, .. ServiceLabels];
 
     /// <summary>Whether the label is meant for swarmnet, even if its prefix has another case or a typo.</summary>
     public static bool IsOwn(string label) => NameAfterPrefix(label) is not null;
 
     /// <summary>Allocates nothing for most services, which the problems check repeatedly.</summary>
-    public static bool MayExistIn(ServiceSpec spec) => HasCandidate(spec.Labels, isOfService: true)
-        || spec.Template.AnyContainer(static container => HasCandidate(container.Labels, isOfService: false)
+    public static bool MayExistIn(ServiceSpec spec) => HasCandidate(spec.Labels, OfServices)
+        || spec.Template.AnyContainer(static container => HasCandidate(container.Labels, OfContainers)
             || container.Mounts.Any(
-                static mount => mount.Volume is { } volume && HasCandidate(volume.Labels, isOfService: false)));
+                static mount => mount.Volume is { } volume && HasCandidate(volume.Labels, OfVolumes)));
 
     public static IEnumerable<string> Of(ServiceSpec spec, ServiceSpec? stored = null)
     {
-        foreach (var label in Added(spec.Labels, stored?.Labels).Where(label => !ServiceLabels.Contains(label)))
+        foreach (var label in Added(spec.Labels, stored?.Labels).Except(OfServices))
             yield return Describe("service", label, ServiceLabels);
         // Files often give a service and its containers the same labels; the option then applies.
         var main = spec.Template.Container.Labels;
-        foreach (var label in Added(main, stored?.Template.Container.Labels, spec.Labels))
+        foreach (var label in Added(main, stored?.Template.Container.Labels, spec.Labels).Except(OfContainers))
             if (ServiceOptions.Find(label) is not { AllowedOnContainer: true })
                 yield return DescribeOnContainer(spec, label);
         foreach (var item in spec.Template.PodContainers())
         {
             var (labels, before) = (item.Container.Labels, stored?.Template.PodContainer(item.Name)?.Container.Labels);
-            foreach (var label in Added(labels, before, item.Options))
+            foreach (var label in Added(labels, before, item.Options).Except(OfContainers))
                 if (PerContainerOptions.Contains(label))
                     yield return $"container {item.Name}: container label {label} has no effect: set it as an option "
                         + "of the container";
@@ -62,7 +75,7 @@ public static class IneffectiveLabels
                     yield return $"container {item.Name}: {DescribeOnContainer(spec, label)}";
         }
         foreach (var mount in spec.Template.AllMounts())
-            foreach (var label in Added(mount.Volume?.Labels, [.. VolumeLabelsOf(stored)]))
+            foreach (var label in Added(mount.Volume?.Labels, [.. VolumeLabelsOf(stored)]).Except(OfVolumes))
                 yield return $"mount {mount.Target}: {Describe("volume", label, [])}";
     }
 
@@ -72,12 +85,12 @@ public static class IneffectiveLabels
     public static IEnumerable<string> OfNode(LabelMap labels, LabelMap stored) =>
         Of("node", LabelNames.OfNode, labels, stored);
 
-    public static IEnumerable<string> OfNetwork(LabelMap labels) => Of("network", [], labels, stored: null);
+    public static IEnumerable<string> OfNetwork(LabelMap labels) =>
+        Of("network", [LabelNames.ClusterId, LabelNames.NetworkId], labels, stored: null);
 
-    /// <summary>Accepts service options, because Kustomize and Helm give the same labels to all objects.</summary>
     /// <param name="kind">secret or config</param>
     public static IEnumerable<string> OfFile(string kind, LabelMap labels, LabelMap? stored = null) =>
-        Of(kind, [FileLabels.AllowEmpty, .. ServiceLabels], labels, stored);
+        Of(kind, OfFiles, labels, stored);
 
     private static IEnumerable<string> Of(string scope, IList<string> known, LabelMap labels, LabelMap? stored) =>
         Added(labels, stored).Where(label => !known.Contains(label)).Select(label => Describe(scope, label, known));
@@ -88,15 +101,15 @@ public static class IneffectiveLabels
     /// <summary>The labels for swarmnet that none of the other maps has with the same value.</summary>
     private static IEnumerable<string> Added(LabelMap? labels, params LabelMap?[] others) =>
         from label in labels ?? StringMap.Empty
-        where IsOwn(label.Key) && !Generated.Contains(label.Key)
+        where IsOwn(label.Key)
         where !Array.Exists(others, other => other?.GetValueOrDefault(label.Key) == label.Value)
         select label.Key;
 
-    private static bool HasCandidate(ImmutableSortedDictionary<string, string> labels, bool isOfService)
+    private static bool HasCandidate(ImmutableSortedDictionary<string, string> labels, FrozenSet<string> known)
     {
         if (!labels.IsEmpty)
             foreach (var (label, _) in labels)
-                if (!(isOfService && ServiceLabels.Contains(label)) && !Generated.Contains(label) && IsOwn(label))
+                if (!known.Contains(label) && IsOwn(label))
                     return true;
         return false;
     }
