@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.NodeAgent.Networks;
 using Orchestrator.Tests.Support.Networks;
 
 namespace Orchestrator.Tests.Integration.Networks;
@@ -103,15 +104,36 @@ public sealed class InputFirewallTests
         await OnHostAsync("iptables -t nat -A PREROUTING -p tcp --dport 9000 -j DNAT --to 169.254.77.2:8080");
         Assert.That((await AskAsync(9000))[0], Is.EqualTo(Answers[0]), "another program's port");
         Host.Network.Publish([new(new TaskId("engine"), [], [Web with { Published = 9000, Mode = PublishMode.Host }])]);
-        await _lab.TellAsync();
+        await Host.Network.WaitForPortRulesAsync(new TaskId("engine"), CancellationToken.None);
         Assert.That((await AskAsync(9000))[0], Is.EqualTo(Refused));
         await IptablesAsync("-I INPUT -p tcp --dport 9000 -j ACCEPT");
         Assert.That((await AskAsync(9000))[0], Is.EqualTo(Answers[0]));
     }
 
-    [Test]
-    public async Task Clients_arrive_on_an_interface_that_appears_later()
+    [TestCase(true, ExpectedResult = false)]
+    [TestCase(false, ExpectedResult = true)] // as after a restart of the daemon
+    public async Task<bool> A_connection_survives_the_arrival_of_rules_unless_the_engine_has_just_chosen_its_port(bool isNew)
     {
+        await OnHostAsync("iptables -t nat -A PREROUTING -p tcp --dport 9000 -j DNAT --to 169.254.77.2:8080");
+        var task = new PublishedTask(new TaskId("engine"), [], []);
+        Host.Network.Publish(isNew ? [task] : []);
+        await _lab.TellAsync();
+        using var client = _lab.ClientSpace.Make(() => new Socket(SocketType.Stream, ProtocolType.Tcp));
+        await client.ConnectAsync(IPAddress.Parse(Host.Address), 9000);
+        Assert.That(await RouterLab.SayAsync(client), Is.EqualTo(Answers[0]));
+        Host.Network.Publish([task with { Ports = [Web with { Published = 9000, Mode = PublishMode.Host }] }]);
+        await _lab.TellAsync();
+        return await RouterLab.SayAsync(client) == Answers[0];
+    }
+
+    [Test]
+    public async Task Clients_arrive_on_an_interface_that_appears_later([Values] bool failsMaintenance)
+    {
+        if (failsMaintenance)
+        {
+            await File.WriteAllTextAsync(Host.Settings.Binary, "#!/bin/sh\nexit 1\n");
+            await Eventually.True("the failure", () => Host.Network.Description.Error.Contains("network helper"));
+        }
         await IptablesAsync("-I INPUT -i br0 -j ACCEPT");
         await OnHostAsync($"""
             ip link add br0 up address $(ip -br link show eth0 | grep -o '..:..:..:..:..:..') type bridge

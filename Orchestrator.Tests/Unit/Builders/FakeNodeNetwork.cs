@@ -79,6 +79,11 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public void Publish(ImmutableArray<PublishedTask> tasks) => Published = tasks;
 
+    /// <summary>May throw or wait.</summary>
+    public Func<Task> WaitForRules { get; set; } = static () => Task.CompletedTask;
+
+    public Task WaitForPortRulesAsync(TaskId task, CancellationToken ct) => WaitForRules();
+
     public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
     {
         await BeforePrepare(task, ct);

@@ -68,6 +68,27 @@ internal sealed class TaskNetworkTests
     }
 
     [Test]
+    public async Task A_container_starts_only_after_the_ports_that_the_engine_binds_obey_the_firewall()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        var (hasRules, hasStarted) = (false, false);
+        rig.Network.WaitForRules = () => Volatile.Read(ref hasRules)
+            ? Task.CompletedTask
+            : throw new NetworkException("no rules");
+        rig.Runtime.OnStart = container =>
+        {
+            Volatile.Write(ref hasStarted, true);
+            return container with { Health = ContainerHealth.Healthy };
+        };
+        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked() with { Networks = [], HostPorts = [Published] }));
+        await Eventually.True("the task waits or starts",
+            () => rig.StatusOf(1)?.Error == "network: no rules" || Volatile.Read(ref hasStarted));
+        Assert.That(Volatile.Read(ref hasStarted), Is.False);
+        Volatile.Write(ref hasRules, true);
+        await rig.AdvanceUntilAsync(1, TaskState.Running, TimeSpan.FromMilliseconds(250));
+    }
+
+    [Test]
     public async Task A_task_is_running_once_it_listens_on_its_ports()
     {
         await using var rig = await new WorkerRig().StartAsync();

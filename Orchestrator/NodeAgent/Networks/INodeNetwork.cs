@@ -24,6 +24,10 @@ public interface INodeNetwork
     /// <summary>Sets the local tasks that have both networks and host ports (mode=host). Does not block.</summary>
     void Publish(ImmutableArray<PublishedTask> tasks);
 
+    /// <summary>Waits until the ports that the engine will bind for a published task obey the firewall.</summary>
+    /// <exception cref="NetworkException">the host has a firewall, and the rules cannot be written now</exception>
+    Task WaitForPortRulesAsync(TaskId task, CancellationToken ct);
+
     /// <summary>Prepares what a task needs to join its networks. Idempotent.</summary>
     /// <exception cref="NetworkException">the networks are currently unavailable on this host</exception>
     Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct);

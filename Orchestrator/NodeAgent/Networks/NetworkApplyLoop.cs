@@ -64,7 +64,7 @@ internal sealed class NetworkApplyLoop(
     /// <returns>why this host cannot run networks; empty on success</returns>
     private async Task<string> TryInitializeAsync(CancellationToken ct)
     {
-        if (await NetworkSupport.CheckAsync(context.Tools, ct) is { Length: > 0 } hostError)
+        if (await NetworkSupport.CheckAsync(context.Tools, _settings.HasIpv6, ct) is { Length: > 0 } hostError)
             return hostError;
         if (await new Tunnel(context.Tools, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             context.UpdateStatus(before => before with { PublicKey = key });
@@ -97,7 +97,11 @@ internal sealed class NetworkApplyLoop(
         var (desired, waiting, version) = context.Inputs.Snapshot();
         // Until the managers send a view, the kernel's existing configuration is kept.
         if (context.IsRemoved || !desired.HasView)
+        {
+            foreach (var task in waiting.Where(task => task.NeedsOnlyPortRules))
+                task.Done.TrySetException(new NetworkException("the networks of this host are not ready yet"));
             return;
+        }
         var programsKernel = hostError.Length == 0 && (desired.NeedsRouter || MayHaveRouter());
         if (programsKernel)
             await ProgramKernelAsync(desired, fullCheck, ct);
@@ -127,6 +131,8 @@ internal sealed class NetworkApplyLoop(
     {
         if (hostError.Length > 0)
             task.Done.TrySetException(new NetworkException(hostError));
+        else if (task.NeedsOnlyPortRules)
+            task.Done.TrySetResult(0);
         else if (context.Reconciler is { Maintenance.IsComplete: true } reconciler
             && ProxyConfigs.IsMeshReady(desired, reconciler.Mesh, task.Task))
             task.Done.TrySetResult(reconciler.Devices.TaskMtu);

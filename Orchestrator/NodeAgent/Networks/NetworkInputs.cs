@@ -81,6 +81,15 @@ internal sealed partial class NetworkInputs(TimeProvider time, ILogger logger)
         return waiting;
     }
 
+    /// <summary>The caller must later call <see cref="StopWaiting"/>.</summary>
+    public WaitingTask WaitForPortRules(TaskId task)
+    {
+        var waiting = new WaitingTask(task, NeedsOnlyPortRules: true);
+        lock (_lock)
+            _waiting.Add(waiting);
+        return waiting;
+    }
+
     public void StopWaiting(WaitingTask task)
     {
         lock (_lock)
@@ -117,7 +126,7 @@ internal sealed record NetworkSnapshot(
 internal readonly record struct ViewVersion(ulong Value, int FullSyncs);
 
 /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>
-internal sealed record WaitingTask(TaskId Task)
+internal sealed record WaitingTask(TaskId Task, bool NeedsOnlyPortRules = false)
 {
     internal TaskCompletionSource<int> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

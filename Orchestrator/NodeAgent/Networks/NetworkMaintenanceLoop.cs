@@ -16,13 +16,14 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
     private readonly ViewFile _viewFile = new(context.Settings);
     private readonly FirewallWatch _firewall = new(context, time);
     private volatile string _error = "";
+    private volatile string _firewallError = "";
     private volatile bool _watchesFirewall;
 
     /// <summary>Held during each pass.</summary>
     public SemaphoreSlim Lock { get; } = new(1);
 
     /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
-    public string Error => _error;
+    public string Error => _error is { Length: > 0 } error ? error : _firewallError;
 
     public void Wake() => _wake.Set();
 
@@ -49,14 +50,38 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
                 if (routingChanges.Drain() != 0 || fullCheck)
                     ReportHostRoutes();
                 await MaintainAsync(fullCheck, ct);
-                if (_watchesFirewall)
-                    await _firewall.RefreshAsync(ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
                 failures++;
                 _error = e.Message;
+                context.Fail(e);
+            }
+        }
+    }
+
+    /// <summary>A loop of its own: a new interface has no published ports until it is seen, so neither a failing
+    /// nor a slow maintenance may delay that.</summary>
+    public async Task WatchFirewallAsync(CancellationToken ct)
+    {
+        var failures = 0;
+        while (true)
+        {
+            await Task.Delay(failures == 0 ? PollInterval : NetworkContext.Retry.Delay(failures, 0), time, ct);
+            try
+            {
+                if (_watchesFirewall)
+                    await _firewall.RefreshAsync(ct);
+                _firewallError = "";
+                if (failures > 0)
+                    context.RequestApply(); // withdraws the error from the status
+                failures = 0;
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested)
+            {
+                failures++;
+                _firewallError = e.Message;
                 context.Fail(e);
             }
         }

@@ -14,8 +14,8 @@ namespace Orchestrator.NodeAgent.Networks;
 /// and from a <see cref="NetworkView"/>, its cache of the cluster's network state. The configuration keeps working
 /// while the daemon is down. Overlay traffic passes through a router, which is a separate network namespace.</summary>
 /// <remarks>This class records requests in <see cref="NetworkInputs"/>. Loops do the work: first
-/// <see cref="NetworkApplyLoop"/>, then <see cref="NetworkProxyLoop"/> and <see cref="NetworkMaintenanceLoop"/>. A
-/// fourth loop checks which other nodes are reachable.</remarks>
+/// <see cref="NetworkApplyLoop"/>, then <see cref="NetworkProxyLoop"/> and <see cref="NetworkMaintenanceLoop"/>.
+/// Two more watch the host's firewall, and check which other nodes are reachable.</remarks>
 public sealed class NodeNetwork : INodeNetwork, IDisposable
 {
     private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(10);
@@ -84,6 +84,26 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
 
     public void Publish(ImmutableArray<PublishedTask> tasks) => Update(state => state with { Published = tasks });
 
+    public async Task WaitForPortRulesAsync(TaskId task, CancellationToken ct)
+    {
+        if (!Desired.Published.Any(published => published.Task == task && published.Addresses.IsEmpty))
+            return;
+        var waiting = _context.Inputs.WaitForPortRules(task);
+        _context.RequestApply(isUrgent: true);
+        try
+        {
+            await waiting.Done.Task.WaitAsync(ct);
+        }
+        catch (NetworkException) when (Description.InputFilters.IsEmpty)
+        {
+            // No firewall is known to close a port, and the task needs nothing else from the networks.
+        }
+        finally
+        {
+            _context.Inputs.StopWaiting(waiting);
+        }
+    }
+
     /// <summary>Runs until cancelled. The network configuration stays in place afterwards.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
@@ -91,7 +111,7 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
         Task[] loops =
         [
             _applyLoop.RunAsync(stop.Token), _proxyLoop.RunAsync(stop.Token), _maintenanceLoop.RunAsync(stop.Token),
-            ProbeLoopAsync(stop.Token),
+            _maintenanceLoop.WatchFirewallAsync(stop.Token), ProbeLoopAsync(stop.Token),
         ];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
@@ -114,7 +134,7 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Tests what this host supports, before it is a node. Changes nothing.</summary>
     public async Task<JoiningNetwork> ProbeForJoinAsync(CancellationToken ct) => new()
     {
-        HasNetworks = (await NetworkSupport.CheckAsync(_context.Tools, ct)).Length == 0,
+        HasNetworks = (await NetworkSupport.CheckAsync(_context.Tools, _settings.HasIpv6, ct)).Length == 0,
         HasWireGuard = await new Tunnel(_context.Tools, _settings).HasWireGuardAsync(ct),
         AllowsPlainOverlay = _settings.AllowsPlainOverlay,
     };

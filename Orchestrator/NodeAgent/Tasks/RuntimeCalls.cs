@@ -130,6 +130,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         var notice = ""; // an informational message for the task's status, such as the use of a cached image
         var uploads = new UploadResult();
+        // A connection that the engine accepted before the rules arrived would outlast them.
+        if (call is Step.Start or StartPodContainer { IsRestart: false } && !task.Assignment.HostPorts.IsEmpty)
+            await agent.Network.WaitForPortRulesAsync(task.TaskId, ct);
         switch (call)
         {
             case Step.Prepare:

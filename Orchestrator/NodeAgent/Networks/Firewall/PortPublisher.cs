@@ -17,6 +17,7 @@ internal sealed partial class PortPublisher(
 
     private readonly PortReserver _reserver = new(settings.HostNetns);
     private readonly HostUdpFlows _udpFlows = new(tools, settings);
+    private readonly ChosenPortFlows _chosenPortFlows = new(tools, settings);
     private readonly Reinjection _reinjection = new(tools, settings.HostNetns);
 
     private string _writtenRules = "";
@@ -57,16 +58,8 @@ internal sealed partial class PortPublisher(
                 where port.Address is null || !IPAddress.IsLoopback(port.Address)
                 select PortSet.Of(port.Protocol, port.Number, port.Number))
             .Except(OpenPorts(view));
-        var areWritten = rules == _writtenRules && _expectedListing.Length > 0;
-        if (areWritten && (!repairsDrift || await AreRulesIntactAsync(ct)))
-            return;
-
-        await tools.NftAsync(settings.HostNetns, rules, ct);
-        if (areWritten)
-            LogRulesRestored(logger);
-        await ResetUdpFlowsAsync(forwarded, exemptions, rulesWereLost: fullCheck || _expectedListing.Length == 0, ct);
-        _writtenRules = rules;
-        _expectedListing = await ListRulesAsync(ct);
+        await WriteAsync(rules, forwarded, exemptions, fullCheck, repairsDrift, ct);
+        await _chosenPortFlows.EndEarlyAsync(desired.Published, Filtered, ct);
     }
 
     internal async Task<bool> AreRulesIntactAsync(CancellationToken ct) => await ListRulesAsync(ct) == _expectedListing;
@@ -100,6 +93,22 @@ internal sealed partial class PortPublisher(
         view.OpenPorts is { } text ? PortSet.Parse(text) ?? PortSet.Empty : PortSet.All;
 
     private IEnumerable<string> Tables() => InputGate.Tables(settings.HasIpv6).Prepend(HostRules.Table);
+
+    private async Task WriteAsync(
+        string rules, HashSet<LocalPortKey> forwarded, LocalPortKey[] exemptions, bool fullCheck, bool repairsDrift,
+        CancellationToken ct)
+    {
+        var areWritten = rules == _writtenRules && _expectedListing.Length > 0;
+        if (areWritten && (!repairsDrift || await AreRulesIntactAsync(ct)))
+            return;
+
+        await tools.NftAsync(settings.HostNetns, rules, ct);
+        if (areWritten)
+            LogRulesRestored(logger);
+        await ResetUdpFlowsAsync(forwarded, exemptions, rulesWereLost: fullCheck || _expectedListing.Length == 0, ct);
+        _writtenRules = rules;
+        _expectedListing = await ListRulesAsync(ct);
+    }
 
     private async Task ResetUdpFlowsAsync(
         HashSet<LocalPortKey> forwarded, LocalPortKey[] exemptions, bool rulesWereLost, CancellationToken ct)
