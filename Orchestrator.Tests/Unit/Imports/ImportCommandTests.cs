@@ -56,6 +56,39 @@ public sealed class ImportCommandTests
         Assert.That((await RunAsync(host, prepare)).Error, Does.Contain("the file differs"));
     }
 
+    [TestCase("ingress", "8080/tcp", "", true)]
+    [TestCase("host", "8080/tcp", "", true)]
+    [TestCase("ingress", "8081/tcp", "", false)]
+    [TestCase("ingress", "8080/tcp", "--accept=firewall", false)]
+    public async Task A_port_that_a_firewall_would_close_stops_the_cutover_before_any_change(
+        string mode, string closed, string flag, bool isRefused)
+    {
+        var shop = JsonNode.Parse(Empty)!;
+        shop["configs"] = JsonNode.Parse(Shop)!["configs"]!.DeepClone();
+        var web = JsonNode.Parse(Web)!;
+        web["EndpointSpec"] = JsonNode.Parse(
+            $$"""{"Ports":[{"Protocol":"tcp","TargetPort":80,"PublishedPort":8080,"PublishMode":"{{mode}}"}]}""");
+        shop["services"]!["web"] = new JsonObject { ["Spec"] = web };
+        await using var swarm = await SwarmAsync(shop);
+        await using var host = await ClusterAsync();
+        var node = host.State.Nodes.Values.Single();
+        var networking = new NodeNetworking { InputFilters = [new() { Tool = FirewallTool.Ufw, Closed = closed }] };
+        await host.ApplyAsync(Change.Update(node with { Description = node.Description with { Networking = networking } }));
+        var index = host.State.Index;
+
+        var plan = await RunAsync(host, "import", "swarm", "--from", swarm.Address);
+        Assert.That(plan.Out.Contains("needs --accept firewall"), Is.EqualTo(closed == "8080/tcp"), plan.Out + plan.Error);
+        var cutover = await RunAsync(
+            host, ["import", "cutover", "--from", swarm.Address, "--all", .. flag.Length > 0 ? new[] { flag } : []]);
+        Assert.That(cutover.Out.Contains("Stopping Swarm service web"), Is.EqualTo(!isRefused), cutover.Error);
+        if (!isRefused)
+            return;
+        Assert.That(cutover.ExitCode, Is.EqualTo(ExitCode.Conflict));
+        Assert.That(cutover.Error, Does.Contain("ufw allow 8080/tcp").And.Contain("--accept firewall"));
+        Assert.That(host.State.Index, Is.EqualTo(index));
+        Assert.That(swarm.Seen.Select(request => request.Method), Is.All.EqualTo("GET"));
+    }
+
     [TestCase(0, "No such image")]
     [TestCase(3, "No such image")]
     [TestCase(20, "timed out waiting for the task")]

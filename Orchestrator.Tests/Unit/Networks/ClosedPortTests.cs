@@ -60,6 +60,21 @@ public sealed class ClosedPortTests
     }
 
     [Test]
+    public async Task A_dry_run_names_closed_ports()
+    {
+        var stack = new StackFolder(Address, "services: { web: { image: app, ports: ['8080:80'] } }");
+        var diff = await stack.RunAsync("diff --resolve-image never shop");
+        Assert.That(diff.Out, Does.Contain(Closed), diff.Error);
+        await RunAsync("service create -d --no-resolve-image --name other app");
+        string[] warnings =
+        [
+            await RunAsync("service create --dry-run --no-resolve-image --name web --replicas 0 -p 8080:80 app"),
+            await RunAsync("service update --dry-run --publish-add 8080:80 other"),
+        ];
+        Assert.That(warnings, Has.All.Contain("ufw allow 8080/tcp"));
+    }
+
+    [Test]
     public async Task A_host_mode_port_concerns_only_the_nodes_that_may_run_it()
     {
         var created = await RunAsync("service create -d --no-resolve-image --name dns --constraint node.hostname==worker3 "

@@ -21,6 +21,9 @@ public sealed record PlacementPlanDto
     public IReadOnlyList<DefaultDto>? Defaults { get; set; }
 
     public IReadOnlyList<string>? Warnings { get; set; }
+
+    /// <summary>Those warnings that name a port which a node's firewall closes; null if none.</summary>
+    public IReadOnlyList<string>? ClosedPorts { get; set; }
 }
 
 /// <summary>The tasks that would be preempted on one node.</summary>

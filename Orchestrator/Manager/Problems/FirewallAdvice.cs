@@ -12,7 +12,7 @@ internal static class FirewallAdvice
     private const string Consequence = "the firewall drops the connections of outside clients";
     private const int MaxFindings = 50;
 
-    /// <summary>For the response to a request that has written the service.</summary>
+    /// <summary>For the response to a request that has written the service, or to its dry run.</summary>
     public static IEnumerable<string> Warnings(StateSnapshot state, ServiceId id) =>
         from closure in state.Service(id) is { } service ? ClosuresOf(state, service, service.Spec.Name) : []
         select $"{closure.Summary}. To admit outside clients, run there as root: "

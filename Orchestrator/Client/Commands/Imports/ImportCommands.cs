@@ -107,8 +107,12 @@ internal static class ImportCommands
         // A resumed cutover has already accepted its warnings, so only blockers can stop it.
         if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
-        await ObjectImport.RunAsync(
-            import, state, objects, [.. CutoverPlan.GlobalFindings(state), .. plans.SelectMany(FindingsToCheck)], ct);
+        List<ImportFinding> findings =
+        [
+            .. CutoverPlan.GlobalFindings(state), .. plans.SelectMany(FindingsToCheck),
+            .. await ManagerCheck.ClosedPortsAsync(import.Cli, state, stacks, ct),
+        ];
+        await ObjectImport.RunAsync(import, state, objects, findings, ct);
         var withObjects = (await import.ReadAsync(ct)).New;
         foreach (var plan in plans) // a dry run on the managers validates and schedules each service
             await ManagerCheck.RunAsync(import.Cli, withObjects, plan, checksPlacement: true, ct);

@@ -36,6 +36,19 @@ internal sealed class ManagerCheck(Invocation cli, NewCluster target, ServiceMov
         }
     }
 
+    /// <summary>The ports that bypass a firewall in Swarm, and would close. No object need be copied yet.</summary>
+    public static async Task<List<ImportFinding>> ClosedPortsAsync(
+        Invocation cli, ImportState state, IEnumerable<string> units, CancellationToken ct)
+    {
+        List<ImportFinding> closed = [];
+        foreach (var plan in CutoverPlan.For(state, units).Where(plan => !plan.IsInProgress))
+        {
+            await RunAsync(cli, state.New, plan, checksPlacement: false, ct);
+            closed.AddRange(plan.Findings.Where(finding => finding.Risk == ImportRisks.Firewall));
+        }
+        return closed;
+    }
+
     private async Task CheckAsync(bool checksPlacement, CancellationToken ct)
     {
         var spec = WithIds(move.Spec, target);
@@ -45,6 +58,8 @@ internal sealed class ManagerCheck(Invocation cli, NewCluster target, ServiceMov
         // Once the service has left Swarm, swarmnet knows the nodes of its volumes and needs no constraint.
         if (move.DataHosts.Count > 0 && !move.Old.HasLeftSwarm)
             placement = await cli.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
+        foreach (var closed in placement.ClosedPorts ?? [])
+            findings.Warn(ImportRisks.Firewall, move.Old.Subject, $"unlike in Swarm, {closed}");
         if (!checksPlacement)
             return;
         WarnOfNodesWithoutData(placement);

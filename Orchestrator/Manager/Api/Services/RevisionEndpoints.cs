@@ -60,6 +60,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
                 : await AdmissionEndpoint.WarningsAsync(manager, [Change.Update(next)], http.RequestAborted),
             .. BrokenReferenceWarnings.Of(manager.Caller, broken),
             .. RolloutWarnings.Of(manager.State, next),
+            .. FirewallAdvice.Warnings(after, next.Id),
         ]);
         var dto = RevisionMapper.ToDto(after, old, next, warnings, showsValues);
         await Respond.JsonAsync(http, dto, WireJson.Default.ServiceChangeDto);

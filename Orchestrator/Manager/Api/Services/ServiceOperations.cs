@@ -87,13 +87,14 @@ internal sealed class ServiceOperations(ManagerContext manager)
     public async Task<PlacementPlanDto> PlaceAsync(ServiceSpecDto body, bool skipsAdmission, CancellationToken ct)
     {
         var spec = SpecOf(body, stored: null);
-        var (plan, changes, defaults) = ServiceWrites.Plan(
+        var (plan, changes, defaults, after, id) = ServiceWrites.Plan(
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct),
             await AbsolutePathPins.ExamineAsync(manager, spec, ct));
         var specWarnings = SpecWarnings.Of(spec, manager.State);
         var admissionWarnings = skipsAdmission ? [] : await AdmissionEndpoint.WarningsAsync(manager, changes, ct);
-        var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings]);
-        return ExplainMapper.ToDto(plan, warnings) with { Defaults = defaults };
+        var closed = Wire.OrNull([.. FirewallAdvice.Warnings(after, id)]);
+        var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings, .. closed ?? []]);
+        return ExplainMapper.ToDto(plan, warnings) with { Defaults = defaults, ClosedPorts = closed };
     }
 
     private static ServiceSpec Complete(ServiceSpecDto body, StateSnapshot state, Service stored)

@@ -52,7 +52,7 @@ internal static class ServiceWrites
             $"a new service was unexpectedly rejected: {rejection?.Kind} {rejection?.Subject}");
         var created = state!.Service(service.Id)!;
         var placement = PlacementPlan.Of(state, created, manager.Time.GetUtcNow(), usage);
-        return new(placement, changes, DefaultsMapper.Of(state, created));
+        return new(placement, changes, DefaultsMapper.Of(state, created), state, created.Id);
     }
 
     private static Service NewService(ManagerContext manager, ServiceSpec spec, string registryAuth)
@@ -315,8 +315,10 @@ internal static class ServiceWrites
 }
 
 /// <summary>The result of a dry run that creates a service.</summary>
+/// <param name="State">after the creation</param>
 internal sealed record ServicePlan(
-    PlacementPlan Placement, ImmutableArray<Change> Changes, IReadOnlyList<DefaultDto>? Defaults);
+    PlacementPlan Placement, ImmutableArray<Change> Changes, IReadOnlyList<DefaultDto>? Defaults, StateSnapshot State,
+    ServiceId Id);
 
 /// <summary>The service to change, as the caller last saw it.</summary>
 /// <param name="Name">an id, name or id prefix</param>

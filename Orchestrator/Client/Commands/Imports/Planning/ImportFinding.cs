@@ -39,6 +39,7 @@ internal static class ImportRisks
     public const string Changed = "changed";
     public const string Dependency = "dependency";
     public const string Existing = "existing";
+    public const string Firewall = "firewall";
     public const string Job = "job";
     public const string Placement = "placement";
     public const string Setting = "setting";
@@ -48,7 +49,7 @@ internal static class ImportRisks
 
     public static ImmutableArray<string> All { get; } =
     [
-        AnonymousVolume, AttachedContainer, Changed, Dependency, Existing, Job, Placement, Setting, SharedData,
-        SharedNetwork, Update,
+        AnonymousVolume, AttachedContainer, Changed, Dependency, Existing, Firewall, Job, Placement, Setting,
+        SharedData, SharedNetwork, Update,
     ];
 }
