@@ -112,7 +112,7 @@ public sealed class InputFirewallTests
 
     [TestCase(true, ExpectedResult = false)]
     [TestCase(false, ExpectedResult = true)] // as after a restart of the daemon
-    public async Task<bool> A_connection_survives_the_arrival_of_rules_unless_the_engine_has_just_chosen_its_port(bool isNew)
+    public async Task<bool> A_connection_survives_new_rules_unless_the_engine_has_just_chosen_its_port(bool isNew)
     {
         await OnHostAsync("iptables -t nat -A PREROUTING -p tcp --dport 9000 -j DNAT --to 169.254.77.2:8080");
         var task = new PublishedTask(new TaskId("engine"), [], []);

@@ -73,11 +73,12 @@ public sealed class ImportCommandTests
         await using var host = await ClusterAsync();
         var node = host.State.Nodes.Values.Single();
         var networking = new NodeNetworking { InputFilters = [new() { Tool = FirewallTool.Ufw, Closed = closed }] };
-        await host.ApplyAsync(Change.Update(node with { Description = node.Description with { Networking = networking } }));
+        await host.ApplyAsync(
+            Change.Update(node with { Description = node.Description with { Networking = networking } }));
         var index = host.State.Index;
 
         var plan = await RunAsync(host, "import", "swarm", "--from", swarm.Address);
-        Assert.That(plan.Out.Contains("needs --accept firewall"), Is.EqualTo(closed == "8080/tcp"), plan.Out + plan.Error);
+        Assert.That(plan.Out.Contains("needs --accept firewall"), Is.EqualTo(closed == "8080/tcp"), plan.Out);
         var cutover = await RunAsync(
             host, ["import", "cutover", "--from", swarm.Address, "--all", .. flag.Length > 0 ? new[] { flag } : []]);
         Assert.That(cutover.Out.Contains("Stopping Swarm service web"), Is.EqualTo(!isRefused), cutover.Error);

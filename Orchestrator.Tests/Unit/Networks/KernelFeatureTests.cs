@@ -12,10 +12,12 @@ internal sealed class KernelFeatureTests
     [TestCase("nothing", true, "")]
     public async Task A_missing_module_is_named(string failing, bool hasIpv6, string module)
     {
-        var programs = $"ip() {{ :; }}; tc() {{ cat; }}; nft() {{ case $1 in {failing.Replace(' ', '?')}*) return 1; esac; }}\n";
+        var programs = "ip() { :; }; tc() { cat; }\n"
+            + $"nft() {{ case $1 in {failing.Replace(' ', '?')}*) return 1; esac; }}\n";
         var test = NetworkSupport.FeatureTest(hasIpv6);
         var script = test[test.IndexOf("-c") + 1];
-        var run = new NetworkTools(TimeProvider.System).RunAsync("", ["sh", "-c", programs + script], "", CancellationToken.None);
+        var run = new NetworkTools(TimeProvider.System)
+            .RunAsync("", ["sh", "-c", programs + script], "", CancellationToken.None);
         if (module.Length == 0)
             Assert.That(await run, Is.EqualTo("sh\n"), "the last step has run");
         else

@@ -80,7 +80,8 @@ internal sealed class TaskNetworkTests
             Volatile.Write(ref hasStarted, true);
             return container with { Health = ContainerHealth.Healthy };
         };
-        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked() with { Networks = [], HostPorts = [Published] }));
+        rig.Worker.Apply(
+            Assignments.Complete(1, Assignments.Networked() with { Networks = [], HostPorts = [Published] }));
         await Eventually.True("the task waits or starts",
             () => rig.StatusOf(1)?.Error == "network: no rules" || Volatile.Read(ref hasStarted));
         Assert.That(Volatile.Read(ref hasStarted), Is.False);

@@ -126,7 +126,8 @@ public sealed class ServiceOptionsTests
 
     [Test]
     public void Effective_and_generated_labels_are_accepted() => Assert.That(
-        IneffectiveLabels.Of(Spec("exclusive=true unapplied=runtime", "exclusive=true network-from=db task.id=a")), Is.Empty);
+        IneffectiveLabels.Of(Spec("exclusive=true unapplied=runtime", "exclusive=true network-from=db task.id=a")),
+        Is.Empty);
 
     [Test]
     public void Only_the_labels_that_a_service_can_carry_are_accepted_on_one() => Assert.That(

@@ -28,7 +28,7 @@ internal sealed class UnknownLabelTests : RouteFixture
     [TestCase($"{New} -d --container-label swarmnet.runtime=runsc app", "Did you mean swarmnet.container-runtime?")]
     [TestCase($"{New} -d -l swarmnet.namespace=shop app", "service label swarmnet.namespace")]
     [TestCase($"{New} -d -l swarmnet.world-writable=true app", "service label swarmnet.world-writable")]
-    [TestCase($"{New} -d --mount src=data,dst=/data,volume-label=swarmnet.version=1 app", "volume label swarmnet.version")]
+    [TestCase($"{New} -d --mount src=a,dst=/a,volume-label=swarmnet.version=1 app", "volume label swarmnet.version")]
     [TestCase("node update --label-add swarmnet.slot=2 manager1", "Did you mean swarmnet.slots?")]
     [TestCase("network create -d overlay --label swarmnet.namespace=shop net", "network label swarmnet.namespace")]
     public async Task A_command_is_refused(string line, string advice)
