@@ -1,5 +1,4 @@
 using Orchestrator.NodeAgent.Networks.Linux;
-using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall.InputRules;
 
