@@ -22,7 +22,7 @@ public sealed class InputFirewallTests
     [SetUp]
     public async Task UpAsync()
     {
-        _lab = await RouterLab.CreateAsync(hosts: 1);
+        _lab = await RouterLab.CreateAsync(hosts: 2);
         _lab.AddNetwork(1, RouterLab.Network);
         _lab.AddService("web", RouterLab.Network, Web, Web with { Protocol = PortProtocol.Udp });
         await OnHostAsync("cd /proc/sys/net; echo 1 >ipv4/conf/all/rp_filter; echo 0 | tee ipv4/icmp_ratelimit ipv6/icmp/ratelimit");
@@ -49,6 +49,7 @@ public sealed class InputFirewallTests
         Assert.That(await RouterLab.AskAsync(_web.Space, Host.Address, 8080), Does.StartWith("web.11"));
         Assert.That(await RouterLab.AskAsync(_web.Space, Host.Address, 9000), Does.StartWith("web.11"));
         Assert.That(await RouterLab.AskAsync(Host.Space, Host.Address, 8080), Does.StartWith("web.11"));
+        Assert.That(await RouterLab.AskAsync(_lab.Hosts[1].Space, Host.Address, 9000), Does.StartWith("web.11"), "as from another node's task");
 
         await Host.StopAsync(); // the kernel needs no daemon
         await IptablesAsync("-I INPUT -i eth0 -p tcp -m multiport --dports 8080,9000 -j ACCEPT", "-I INPUT -p udp --dport 8080 -j ACCEPT");

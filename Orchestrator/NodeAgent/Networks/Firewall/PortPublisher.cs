@@ -51,7 +51,8 @@ internal sealed partial class PortPublisher(
         var forwarded = published.Except(taken.Keys).ToHashSet();
         // One transaction, so that no port is ever forwarded without its gate.
         var rules = HostRules.Render(view, forwarded, hostPorts.Ports, exemptions, uplink) + InputGate.Render(
-            [.. forwarded, .. EnginePorts(desired)], exemptions, OpenPorts(view), desired.Filter, settings.HasIpv6);
+            [.. forwarded, .. EnginePorts(desired)], exemptions, OpenPorts(view), PeerAddresses(view), desired.Filter,
+            settings.HasIpv6);
         await _reinjection.ApplyAsync(desired.Filter.Devices, repairsDrift, ct);
         Filtered = PortSet.UnionOf(
                 from port in forwarded.Concat(EnginePorts(desired))
@@ -88,6 +89,13 @@ internal sealed partial class PortPublisher(
     private static IEnumerable<LocalPortKey> EnginePorts(DesiredNetworkState desired) =>
         desired.Published.Where(task => task.Addresses.IsEmpty).SelectMany(task => task.Ports)
             .Select(LocalPortPlan.KeyOf);
+
+    /// <summary>A rule cannot hold the zone of a link-local address.</summary>
+    private static IPAddress[] PeerAddresses(NetworkView view) =>
+    [
+        .. view.Nodes.Values.Where(node => node.Number != view.Self && IPAddress.IsValid(node.Address))
+            .Select(node => IPAddress.Parse(node.Address)).Where(address => !address.IsIPv6LinkLocal),
+    ];
 
     private static PortSet OpenPorts(NetworkView view) =>
         view.OpenPorts is { } text ? PortSet.Parse(text) ?? PortSet.Empty : PortSet.All;

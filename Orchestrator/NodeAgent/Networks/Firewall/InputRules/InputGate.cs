@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Orchestrator.NodeAgent.Networks.Firewall.InputRules;
 
 /// <summary>The nftables rules that make published ports obey the host's input rules, whichever program wrote them.
@@ -21,13 +23,14 @@ internal static class InputGate
     /// <param name="published">the ports that the host translates, for swarmnet or for the engine</param>
     /// <param name="exemptions">addresses at which a host program keeps such a port</param>
     /// <param name="open">the ports that pass the firewall</param>
+    /// <param name="peers">the other nodes, whose addresses the calls of their tasks have</param>
     public static string Render(
         IReadOnlyCollection<LocalPortKey> published, IReadOnlyCollection<LocalPortKey> exemptions, PortSet open,
-        HostFilter filter, bool hasIpv6)
+        IReadOnlyCollection<IPAddress> peers, HostFilter filter, bool hasIpv6)
     {
-        var text = TableText(4, published, exemptions, open, filter);
+        var text = TableText(4, published, exemptions, open, peers, filter);
         return hasIpv6
-            ? text + TableText(6, published, exemptions, filter.ClosesIpv6 ? PortSet.Empty : open, filter)
+            ? text + TableText(6, published, exemptions, filter.ClosesIpv6 ? PortSet.Empty : open, peers, filter)
             : text;
     }
 
@@ -39,10 +42,11 @@ internal static class InputGate
 
     private static string TableText(
         int version, IReadOnlyCollection<LocalPortKey> published, IReadOnlyCollection<LocalPortKey> exemptions,
-        PortSet open, HostFilter filter)
+        PortSet open, IEnumerable<IPAddress> peers, HostFilter filter)
     {
         var (ip, loopback, hopLimit) = version == 4 ? ("ip", "127.0.0.1", "ttl") : ("ip6", "::1", "hoplimit");
         var localCallers = filter.EngineBridges.Union(["docker0", "lo", "sn0"]).Order(StringComparer.Ordinal);
+        var sources = string.Join(", ", peers.Where(peer => peer.Version() == version).Distinct());
         var marks = filter.Devices.Select(device => $"\"{device.Value}\" : 0x{Reinjection.MarkOf(device.Key):x}");
         var reinject = filter.Devices.IsEmpty
             ? ""
@@ -58,6 +62,7 @@ internal static class InputGate
               }
               chain hold {
                 iifname { {{string.Join(", ", localCallers.Select(name => $"\"{name}\""))}} } accept
+                {{(sources.Length == 0 ? "" : $"{ip} saddr {{ {sources} }} accept")}}
                 jump forwarded
                 meta priority set {{FirstPass}} dnat to {{ip}} daddr
               }
