@@ -41,7 +41,7 @@ internal sealed class EncryptedJoinTests
         async Task<string> ProblemsAsync() => (await manager.Api.ReadAsync("/swarmnet/v1/problems")).ToJsonString();
     }
 
-    private static Task WaitReadyAsync(DaemonProcess manager, int count) => Eventually.Get(
+    private static async Task WaitReadyAsync(DaemonProcess manager, int count) => await Eventually.Get(
         $"{count} ready nodes", () => manager.Api.ReadAsync("/nodes"),
         nodes => nodes.AsArray().Count(node => (string?)node!["Status"]!["State"] == "ready") == count);
 

@@ -87,7 +87,7 @@ internal sealed class SshSudoTests : IDisposable
         return _typed.TryDequeue(out var line) ? line : null;
     }
 
-    private Stream Connect(IReadOnlyList<string> arguments) =>
+    private Shell Connect(IReadOnlyList<string> arguments) =>
         arguments[^1] == "sh" ? new Shell(this) : throw new SshExitException(_exitCode, "the remote error");
 
     /// <summary>Responds like a shell with sudo, until it is replaced by a connection to the daemon.</summary>

@@ -5,7 +5,6 @@ using Orchestrator.Control.StoredData;
 using Orchestrator.Executable.Recovery;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
-using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Networks;
