@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
 using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Gateway;
-using Orchestrator.Tests.Integration.Peers;
 using Orchestrator.Tests.Support.Gateway.Proxy;
 
 namespace Orchestrator.Tests.Benchmarks.Gateway;
@@ -19,7 +17,7 @@ internal sealed class BenchedProxy : IAsyncDisposable
     private static readonly ServedCertificate Certificate = ProxyRig.Certificate(Host);
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly int[] _ports = PeerAddresses.FreePorts(IPAddress.Loopback, 3);
+    private readonly int[] _ports = ReservedPort.Next(3);
     private Process? _process;
 
     private BenchedProxy()

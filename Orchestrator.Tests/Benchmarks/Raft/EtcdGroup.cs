@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
-using Orchestrator.Tests.Integration.Peers;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
@@ -20,7 +19,7 @@ internal sealed class EtcdGroup : IAsyncDisposable
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<Process> _members = [];
-    private readonly int[] _ports = PeerAddresses.FreePorts(IPAddress.Loopback, 2 * Members);
+    private readonly int[] _ports = ReservedPort.Next(2 * Members);
     private HttpClient[] _clients = [];
 
     private EtcdGroup()

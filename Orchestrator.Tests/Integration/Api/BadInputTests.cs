@@ -150,7 +150,7 @@ internal sealed class BadInputTests
     [Test]
     public async Task A_host_port_is_given_once_and_the_second_task_waits_for_it()
     {
-        var port = FreePort().ToString(CultureInfo.InvariantCulture);
+        var port = ReservedPort.Next().ToString(CultureInfo.InvariantCulture);
         foreach (var name in new[] { "one", "bad" })
         {
             var web = ServiceSpecs.Web(name, 1);
@@ -199,12 +199,5 @@ internal sealed class BadInputTests
         var services = (await _daemon.Api.ReadAsync("/services")).AsArray();
         Assert.That(services.Select(service => (string?)service!["Spec"]!["Name"]), Is.EqualTo(new[] { "good" }));
         Assert.That((string?)services[0]!["Spec"]!["TaskTemplate"]!["ContainerSpec"]!["Args"]![0], Is.EqualTo("6000"));
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
-        listener.Start();
-        return ((System.Net.IPEndPoint)listener.LocalEndpoint).Port;
     }
 }

@@ -8,7 +8,6 @@ using Orchestrator.Manager.Leader;
 using Orchestrator.Manager.Leader.Backups;
 using Orchestrator.NodeAgent.Backups;
 using Orchestrator.NodeAgent.Runtime;
-using Orchestrator.Tests.Integration.Peers;
 using static Orchestrator.Core.Model.ResticOperation;
 
 namespace Orchestrator.Tests.Integration.Backups;
@@ -194,7 +193,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         using var certificate = subject.CreateSelfSigned(now.AddHours(-1), now.AddHours(1));
         await File.WriteAllTextAsync(_root.Child("s3.crt"), certificate.ExportCertificatePem());
         await File.WriteAllTextAsync(_root.Child("s3.key"), key.ExportPkcs8PrivateKeyPem());
-        var ports = PeerAddresses.FreePorts(IPAddress.Loopback, SeaweedServer.PortCount + 1);
+        var ports = ReservedPort.Next(SeaweedServer.PortCount + 1);
         await using var server = await SeaweedServer.StartAsync(
             _root.Child("s3"), "127.0.0.1", ports, [], $"-s3.port.https={ports[^1]}",
             $"-s3.cert.file={_root.Child("s3.crt")}", $"-s3.key.file={_root.Child("s3.key")}");

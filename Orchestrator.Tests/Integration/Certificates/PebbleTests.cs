@@ -23,7 +23,7 @@ public sealed class PebbleTests
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         await using var names = NameServer.Start(socket, "127.0.0.1");
-        var (port, managementPort) = FreePorts();
+        var (port, managementPort) = (ReservedPort.Next(), ReservedPort.Next());
         await using var pebble = await PebbleServer.StartAsync(
             new PebbleSetup("127.0.0.1", port, managementPort, $"{socket.LocalEndPoint}") { HttpPort = responder.Port, RequiresBinding = true });
         await rig.OutputAsync($"certificate settings --acme-directory {pebble.DirectoryUrl} --acme-email admin@example.com");
@@ -55,12 +55,5 @@ public sealed class PebbleTests
 
         Task FailsWithAsync(string error) =>
             rig.UntilAsync(host, row => row.Failure?.Error.Contains(error, StringComparison.Ordinal) == true);
-    }
-
-    /// <summary>Pebble does not report a port that the kernel chose.</summary>
-    private static (int, int) FreePorts()
-    {
-        using ClosedPort one = new(), other = new();
-        return (one.Port, other.Port);
     }
 }

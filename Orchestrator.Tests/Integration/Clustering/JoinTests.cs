@@ -43,11 +43,8 @@ internal sealed class JoinTests
     [Test]
     public async Task A_closed_port_is_unreachable()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var closed = listener.LocalEndpoint.ToString()!;
-        listener.Stop();
-        await RefusedAsync(_token, closed, closed, "refused");
+        using var closed = new ClosedPort();
+        await RefusedAsync(_token, closed.Address, closed.Address, "refused");
     }
 
     [Test]
@@ -62,7 +59,7 @@ internal sealed class JoinTests
     public async Task A_web_server_is_not_a_manager()
     {
         using var web = new HttpListener();
-        var port = FreePort();
+        var port = ReservedPort.Next();
         web.Prefixes.Add($"http://127.0.0.1:{port}/");
         web.Start();
         await RefusedAsync(_token, $"127.0.0.1:{port}", $"127.0.0.1:{port}");
@@ -99,11 +96,4 @@ internal sealed class JoinTests
 
     private static Task<ProgramResult> JoinAsync(DaemonProcess daemon, string token, string address) =>
         daemon.SwarmnetAsync("join", "--token", token, address);
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 }

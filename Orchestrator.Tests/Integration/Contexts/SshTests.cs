@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using System.Net;
 using Orchestrator.Client.CommandLine;
-using Orchestrator.Tests.Integration.Peers;
 using Orchestrator.Tests.Support.Contexts;
 
 namespace Orchestrator.Tests.Integration.Contexts;
@@ -21,7 +19,7 @@ internal sealed class SshTests
         using var home = new UserHome();
         await using var daemon = await DaemonProcess.StartAsync();
         await daemon.InitAsync();
-        var port = PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0];
+        var port = ReservedPort.Next();
         var log = Path.Combine(home.Root, "sshd.log");
         using var server = Process.Start(Server, ["-D", "-f", await ConfigureAsync(home, port), "-E", log]);
         try

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Orchestrator.Tests.Integration.Peers;
 
 namespace Orchestrator.Tests.Integration.Discovery;
 
@@ -13,7 +12,7 @@ internal sealed class DiscoveryServer : IAsyncDisposable
     private const string ZooKeeperJar = "/usr/share/java/zookeeper.jar";
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly int[] _ports = PeerAddresses.FreePorts(IPAddress.Loopback, 4);
+    private readonly int[] _ports = ReservedPort.Next(4);
     private Process? _process;
 
     public string Address => $"127.0.0.1:{_ports[0]}";

@@ -1,11 +1,9 @@
 using System.Diagnostics;
-using System.Net;
 using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
 using Orchestrator.NodeAgent.Gateway.Proxy;
-using Orchestrator.Tests.Integration.Peers;
 using Orchestrator.Tests.Integration.WebUi;
 using Orchestrator.Tests.Support.Gateway.Proxy;
 using static Microsoft.Playwright.Assertions;
@@ -71,7 +69,7 @@ internal sealed class ForwardAuthBrowserTests
         while (!line.StartsWith("issuer ", StringComparison.Ordinal))
             line = await provider.StandardOutput.ReadLineAsync().WaitAsync(Tests.Support.Builders.Eventually.Patience)
                 ?? throw new AssertionException("the provider has exited");
-        var port = PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0];
+        var port = ReservedPort.Next();
         var server = Start(
             Path.Combine(cached.Output.Trim(), "oauth2-proxy"), "--provider=oidc", $"--oidc-issuer-url={line.Split(' ')[1]}",
             "--client-id=gateway", "--client-secret=gateway", "--code-challenge-method=S256", "--email-domain=example.com",

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
-using Orchestrator.Tests.Integration.Peers;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.WebUi;
@@ -24,7 +22,7 @@ internal sealed class BadDayPageTests
     public async Task StartAsync()
     {
         _browser = await PageBrowser.StartAsync();
-        var listen = $"127.0.0.1:{PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0]}";
+        var listen = $"127.0.0.1:{ReservedPort.Next()}";
         _address = $"http://{listen}/";
         _daemon = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "host1", MoreArguments = ["--ui-addr", listen] });
         await _daemon.InitAsync();

@@ -1,11 +1,9 @@
-using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Playwright;
 using Orchestrator.Control.Usage.History;
 using Orchestrator.Manager.Usage.History;
-using Orchestrator.Tests.Integration.Peers;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.WebUi;
@@ -34,7 +32,7 @@ internal sealed class PageTests
         // A fixed port that survives restarts, as in production.
         _daemon = await DaemonProcess.StartAsync(new DaemonSetup
         {
-            Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0]}"],
+            Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{ReservedPort.Next()}"],
         });
         await _daemon.InitAsync();
     }

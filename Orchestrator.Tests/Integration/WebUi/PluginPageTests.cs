@@ -1,7 +1,5 @@
-using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Playwright;
-using Orchestrator.Tests.Integration.Peers;
 using Orchestrator.Tests.Integration.Plugins;
 using static Microsoft.Playwright.Assertions;
 
@@ -14,7 +12,7 @@ internal sealed class PluginPageTests
     {
         using var plugins = new SamplePlugins("require-limits");
         await using var browser = await PageBrowser.StartAsync();
-        var listen = $"127.0.0.1:{PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0]}";
+        var listen = $"127.0.0.1:{ReservedPort.Next()}";
         await using var daemon = await DaemonProcess.StartAsync(
             new DaemonSetup { Hostname = "host1", MoreArguments = ["--ui-addr", listen, "--plugin-dir", plugins.Folder] });
         await daemon.InitAsync();

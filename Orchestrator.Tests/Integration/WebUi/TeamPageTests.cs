@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using System.Formats.Tar;
-using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
-using Orchestrator.Tests.Integration.Peers;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.WebUi;
@@ -21,7 +19,7 @@ internal sealed class TeamPageTests
     public async Task StartAsync()
     {
         _browser = await PageBrowser.StartAsync();
-        var listen = $"127.0.0.1:{PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0]}";
+        var listen = $"127.0.0.1:{ReservedPort.Next()}";
         _address = $"http://{listen}/";
         _daemon = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "host1", MoreArguments = ["--ui-addr", listen] });
         await _daemon.InitAsync();

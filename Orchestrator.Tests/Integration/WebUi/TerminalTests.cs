@@ -1,7 +1,5 @@
-using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
-using Orchestrator.Tests.Integration.Peers;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.WebUi;
@@ -15,7 +13,7 @@ internal sealed class TerminalTests
         await using var browser = await PageBrowser.StartAsync();
         await using var daemon = await DaemonProcess.StartAsync(new DaemonSetup
         {
-            Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0]}"],
+            Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{ReservedPort.Next()}"],
         });
         await daemon.InitAsync();
         (await daemon.SwarmnetAsync("service", "create", "--name", "web", "--env", $"HOME={daemon.Scratch}", "sleep", "6000")).Succeeded();

@@ -39,7 +39,10 @@ internal sealed class DaemonProcess : IAsyncDisposable
 
     private DaemonProcess(DaemonSetup setup)
     {
-        _setup = setup;
+        // A manager stores its port, and binds it again after a restart. A wrapper may enter another network namespace.
+        _setup = setup.Prefix.IsEmpty && setup.Listen.EndsWith(":0", StringComparison.Ordinal)
+            ? setup with { Listen = $"{setup.Listen[..^1]}{ReservedPort.Next()}" }
+            : setup;
         Program = setup.Program ?? Programs.Swarmnet;
         DataDirectory = setup.DataDirectory ?? Path.Combine(_root.FullName, "data");
         Socket = setup.Socket ?? Path.Combine(_root.FullName, "s.sock");

@@ -1,8 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
@@ -78,9 +76,10 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
     /// <summary>Opens the cluster port without starting Raft.</summary>
     public async Task ListenAsync(int port)
     {
+        EndPoint = new IPEndPoint(IPAddress.Loopback, port == 0 ? ReservedPort.Next() : port);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
-        builder.WebHost.ConfigureKestrel(options => options.Listen(IPAddress.Loopback, port,
+        builder.WebHost.ConfigureKestrel(options => options.Listen(EndPoint,
             listen => ClusterPort.Listen(listen, _identity, TimeProvider.System, NullLogger.Instance)));
         builder.Services.AddRoutingCore();
         builder.Services.AddAccessControl(new ClusterAuthenticator());
@@ -89,8 +88,6 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         PeerEndpoint.Map(_app, () => _receiver, NullLogger.Instance);
         GroupEndpoints.Map(_app, () => _admission);
         await _app.StartAsync();
-        EndPoint = new IPEndPoint(IPAddress.Loopback, new Uri(_app.Services.GetRequiredService<IServer>()
-            .Features.Get<IServerAddressesFeature>()!.Addresses.Single()).Port);
     }
 
     public async Task StopAsync()
@@ -110,6 +107,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
             await _app.StopAsync(_stop.Token);
             await _app.DisposeAsync();
             _app = null;
+            await ReservedPort.UntilClosedAsync(EndPoint.Port);
         }
         _stop.Dispose();
         _stop = new CancellationTokenSource();

@@ -2,8 +2,6 @@ using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Core.Access;
@@ -67,9 +65,10 @@ internal sealed class PeerHost : IAsyncDisposable
 
     public async Task ListenAsync(int port = 0)
     {
+        _port = port == 0 ? ReservedPort.Next() : port;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
-        builder.WebHost.ConfigureKestrel(options => options.Listen(IPAddress.Loopback, port,
+        builder.WebHost.ConfigureKestrel(options => options.Listen(IPAddress.Loopback, _port,
             listen => ClusterPort.Listen(listen, new LiveIdentity(_identity), TimeProvider.System, NullLogger.Instance)));
         builder.Services.AddRoutingCore();
         builder.Services.AddAccessControl(new ClusterAuthenticator());
@@ -78,8 +77,6 @@ internal sealed class PeerHost : IAsyncDisposable
         PeerEndpoint.Map(_app, () => Receiver, NullLogger.Instance);
         PeerLinksEndpoint.Map(_app, () => Receiver is null ? null : Status, peer => IsManager(peer), Clock);
         await _app.StartAsync();
-        _port = new Uri(_app.Services.GetRequiredService<IServer>()
-            .Features.Get<IServerAddressesFeature>()!.Addresses.Single()).Port;
     }
 
     public async Task CloseAsync()
@@ -89,6 +86,7 @@ internal sealed class PeerHost : IAsyncDisposable
         await _app!.StopAsync(now.Token);
         await _app.DisposeAsync();
         _app = null;
+        await ReservedPort.UntilClosedAsync(_port);
     }
 
     /// <param name="format">The newest command format that this host advertises.</param>

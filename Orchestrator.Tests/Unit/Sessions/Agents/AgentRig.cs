@@ -56,9 +56,9 @@ internal sealed class AgentRig : IAsyncDisposable
     /// <summary>The daemon's engine labels. Set them before starting the agent.</summary>
     public ImmutableSortedDictionary<string, string> EngineLabels { get; set; } = StringMap.Empty;
 
-    public async Task<ScriptedManager> AddManagerAsync(int port = 0)
+    public async Task<ScriptedManager> AddManagerAsync()
     {
-        var manager = await ScriptedManager.StartAsync(_managerIdentity, port);
+        var manager = await ScriptedManager.StartAsync(_managerIdentity);
         _managers.Add(manager);
         return manager;
     }

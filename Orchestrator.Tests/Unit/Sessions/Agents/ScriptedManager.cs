@@ -2,8 +2,6 @@ using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -45,8 +43,9 @@ internal sealed class ScriptedManager : IAsyncDisposable
     /// <summary>The number of refused sessions.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
-    public static async Task<ScriptedManager> StartAsync(NodeIdentity identity, int port = 0)
+    public static async Task<ScriptedManager> StartAsync(NodeIdentity identity)
     {
+        var port = ReservedPort.Next(); // agents keep calling a manager that has stopped
         var builder = TestServer.CreateBuilder();
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(1));
@@ -62,8 +61,7 @@ internal sealed class ScriptedManager : IAsyncDisposable
         var manager = new ScriptedManager(builder.Build());
         manager._app.Run(manager.ServeAsync);
         await manager._app.StartAsync();
-        var addresses = manager._app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!;
-        manager.Address = new Uri(addresses.Addresses.Single()).Authority;
+        manager.Address = $"127.0.0.1:{port}";
         return manager;
     }
 
