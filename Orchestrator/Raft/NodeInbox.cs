@@ -24,17 +24,12 @@ public sealed class NodeInbox(RaftNodeOptions options, Action wake)
     private int _waiting;
     private volatile string? _closed;
 
-    public static void RequireSize(int bytes, int limit)
-    {
-        if (bytes > limit)
-            throw new ProposalException(ProposalFailure.TooLarge,
-                $"the change is {bytes} bytes; the limit is {limit} bytes. Split it into smaller changes.");
-    }
-
     /// <exception cref="ProposalException">too large, overloaded, no leader, or the node is stopping</exception>
     internal async Task<Applied> ProposeAsync(Proposal proposal, CancellationToken ct)
     {
-        RequireSize(proposal.Command.Length, options.MaxProposalBytes);
+        if (proposal.Command.Length > options.MaxProposalBytes)
+            throw new ProposalException(ProposalFailure.TooLarge, $"the change is {proposal.Command.Length} bytes; "
+                + $"the limit is {options.MaxProposalBytes} bytes. Split it into smaller changes.");
         var start = Stopwatch.GetTimestamp();
         RaftInstruments.Waiting.Add(1);
         try

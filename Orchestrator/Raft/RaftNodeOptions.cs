@@ -1,11 +1,10 @@
+using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
 public sealed record RaftNodeOptions
 {
-    public const int DefaultMaxProposalBytes = 8 * 1024 * 1024;
-
     public static readonly TimeSpan DefaultHeartbeat = TimeSpan.FromMilliseconds(100);
     public static readonly TimeSpan DefaultElection = TimeSpan.FromSeconds(1);
 
@@ -31,7 +30,7 @@ public sealed record RaftNodeOptions
     /// <summary>The minimum election timeout, at least 5 heartbeats. The actual one is up to twice as long.</summary>
     public TimeSpan Election { get; init; } = DefaultElection;
 
-    public int MaxProposalBytes { get; init; } = DefaultMaxProposalBytes;
+    public int MaxProposalBytes { get; init; } = IProposer.MaxCommandBytes;
 
     /// <summary>The capacity of the proposal queue and of the request queue. Further callers wait.</summary>
     public int InboxCapacity { get; init; } = 1024;

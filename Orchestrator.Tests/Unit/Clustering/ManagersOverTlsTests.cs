@@ -3,6 +3,7 @@ using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Upgrades;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Tests.Support.Security;
+using Orchestrator.Tests.Unit.Store;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
@@ -43,6 +44,20 @@ public sealed class ManagersOverTlsTests
         await _hosts[1].AddRowAsync(new NodeId("after"), NodeRole.Worker);
         await _hosts[2].Node.ReadBarrierAsync(default);
         Assert.That(_hosts[2].Store.Current.Nodes.Keys, Has.Member("after"));
+    }
+
+    [Test]
+    public async Task A_follower_commits_a_transaction_that_exceeds_one_log_entry()
+    {
+        await StartAsync(3);
+        var large = Transaction.Of(Change.Create(LargeTransactionTests.LargeConfig()));
+        var applied = await _hosts[1].Node.ProposeAsync(large, default);
+        foreach (var host in _hosts)
+        {
+            await host.Node.ReadBarrierAsync(default);
+            Assert.That(host.Store.Current.Configs["large"].Meta.Version, Is.EqualTo(applied.Index));
+            Assert.That(host.Store.Current.All(StoredKinds.TransactionParts), Is.Empty);
+        }
     }
 
     [Test]

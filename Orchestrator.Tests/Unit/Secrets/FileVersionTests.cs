@@ -67,7 +67,7 @@ public sealed class FileVersionTests
         Assert.That(Versions(), Is.EqualTo(new ulong[] { 10, 9, 8, 7, 6 }));
     }
 
-    /// <summary>The rotation is a single log entry, whose size is limited.</summary>
+    /// <summary>The rotation is a single transaction, which usually fits into one log entry.</summary>
     [Test]
     [Category("Slow")]
     public void Thousands_of_services_follow_at_once()

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "2fb93b03d4464bc312d3b186bd1cefd21e8fb09c38f01d0ad0137f57ef9b0fbc";
+    private const string Fingerprint = "499976f187e267dfa1706a5df68e031843a1d42bfe4794cd80c2c439bd9e662f";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -7,9 +7,6 @@ namespace Orchestrator.Control.Stacks;
 /// for as long as a rollback of the stack may need it. Each state is scoped to the stack's namespace. Pure.</summary>
 public static class StackRetention
 {
-    /// <summary>The copies of one file's versions must fit into a Raft log entry of 8 MiB.</summary>
-    private const int MaxPrunedBytes = 7 * 1024 * 1024;
-
     /// <summary>Copies the versions that a rollback may need, before a deployment prunes them.</summary>
     /// <param name="versions">the versions of one secret or config, newest first</param>
     public static IEnumerable<Change> Retain(
@@ -19,12 +16,8 @@ public static class StackRetention
             yield break;
         var history = new StackRevisions(state, stack);
         var needed = history.All.SelectMany(revision => revision.Files).Select(file => file.Id).ToHashSet();
-        var bytes = 0;
         foreach (var file in versions.Where(file => needed.Contains(file.Id)))
         {
-            bytes += file.Data.Length;
-            if (bytes > MaxPrunedBytes)
-                yield break;
             yield return Change.Precondition(history.Newest!);
             yield return Change.Create(new PrunedFile
             {

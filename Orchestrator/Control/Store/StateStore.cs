@@ -52,6 +52,8 @@ public sealed class StateStore : IStateMachine
 
     internal Applied Apply(ulong index, Transaction transaction)
     {
+        if (!transaction.Parts.IsEmpty)
+            return ApplyParts(index, transaction.Parts);
         var begin = Stopwatch.GetTimestamp();
         if (After(_current, index, transaction, out var rejection) is { } next)
         {
@@ -127,6 +129,19 @@ public sealed class StateStore : IStateMachine
     {
         lock (_lock)
             return _current.Index > after ? new StateChange(_current, _history.Since(after)) : null;
+    }
+
+    /// <summary>Deletes the parts also if their transaction is rejected, because it is never submitted again.</summary>
+    private Applied ApplyParts(ulong index, ImmutableArray<string> digests)
+    {
+        var stored = digests.Distinct().Select(_current.All(StoredKinds.TransactionParts).GetValueOrDefault);
+        ImmutableArray<Change> deletions = [.. stored.OfType<TransactionPart>().Select(Change.Delete)];
+        var applied = LargeTransactions.Assemble(_current, digests) is { } whole
+            ? Apply(index, whole with { Changes = whole.Changes.AddRange(deletions) })
+            : new Applied(index, new(RefusalKind.Missing, $"{Table.TransactionParts}"));
+        if (!applied.Accepted)
+            Apply(index, new Transaction { Changes = deletions });
+        return applied;
     }
 
     private static StateSnapshot? After(

@@ -128,6 +128,9 @@ public static class StoredKinds
 
     public static readonly StoredKind<StackPathTable> StackPathTables = new(Table.StackPathTables, "path table");
 
+    public static readonly StoredKind<TransactionPart> TransactionParts =
+        new(Table.TransactionParts, "transaction part");
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -135,7 +138,7 @@ public static class StoredKinds
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
-        Problems, StackPathTables,
+        Problems, StackPathTables, TransactionParts,
     ];
 
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];

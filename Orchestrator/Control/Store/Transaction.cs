@@ -24,6 +24,10 @@ public sealed record Transaction
     /// <summary>The ID of a node that has just become the leader, used for events; otherwise empty.</summary>
     [Key(3)] public string Leader { get; init; } = "";
 
+    /// <summary>If not empty, the entry stands for the transaction whose bytes the parts with these digests hold.
+    /// </summary>
+    [Key(4)] public ImmutableArray<string> Parts { get; init; } = [];
+
     public static Transaction Of(params ReadOnlySpan<Change> changes) => new() { Changes = [.. changes] };
 
     /// <summary>Joins transactions that a dry-run copy of the state has accepted one after another.</summary>

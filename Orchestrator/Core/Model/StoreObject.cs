@@ -39,6 +39,7 @@ namespace Orchestrator.Core.Model;
 [Union(35, typeof(PrunedFile))]
 [Union(36, typeof(OpenProblem))]
 [Union(37, typeof(StackPathTable))]
+[Union(38, typeof(TransactionPart))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -117,6 +118,7 @@ public enum Table
     PrunedFiles = 35, // pruned secrets and configs, kept for rollbacks
     Problems = 36, // active alerts
     StackPathTables = 37, // the volumes and bind mounts of project paths
+    TransactionParts = 38,
 }
 
 [MessagePackObject]

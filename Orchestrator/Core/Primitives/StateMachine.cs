@@ -26,6 +26,9 @@ public interface IStateMachine
 
 public interface IProposer
 {
+    /// <summary>The size limit of one log entry.</summary>
+    const int MaxCommandBytes = 8 * 1024 * 1024;
+
     /// <summary>Completes when the command is durable, committed and applied here.</summary>
     /// <exception cref="ProposalException">the command may or may not be applied later</exception>
     ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct);

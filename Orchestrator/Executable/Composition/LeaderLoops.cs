@@ -113,7 +113,7 @@ internal sealed class LeaderLoops
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
             new SuspensionController(), new MemoryEvictionController(), new DeploymentController(),
-            new SourceReturnController(),
+            new SourceReturnController(), new AbandonedPartController(),
             new AutoscaleController
             {
                 Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read,

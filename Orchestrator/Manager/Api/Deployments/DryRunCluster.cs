@@ -1,7 +1,6 @@
 using Orchestrator.Control;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Upgrades;
-using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
@@ -58,7 +57,6 @@ internal sealed class DryRunCluster : IProposer
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {
-        NodeInbox.RequireSize(command.Length, RaftNodeOptions.DefaultMaxProposalBytes);
         var rejection = Apply(RecordSerializer.Deserialize<Transaction>(command));
         return new(new Applied(State.Index, rejection));
     }
