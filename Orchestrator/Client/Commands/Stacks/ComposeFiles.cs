@@ -91,18 +91,36 @@ internal static class ComposeFiles
         return input.Files.IsEmpty ? WithDefaultFiles(files, input) : input;
     }
 
-    /// <summary>A standard name wins over COMPOSE_FILE, because existing scripts rely on it.</summary>
+    /// <summary>Beside a standard name, COMPOSE_FILE may name the files for development or those for production. Only
+    /// an env file that the command names shows that it is meant for this deployment.</summary>
     private static ComposeInput WithDefaultFiles(InputFiles files, ComposeInput input)
     {
         var selected = StackPlanner.FilesOfVariable(input);
-        if (selected.Length > 0 && !Array.Exists(DefaultNames, name => IsPresent(files, name)))
+        if (selected.Length == 0)
+            return input with { Files = [FindDefault(files)] };
+        if (Array.Find(DefaultNames, name => IsPresent(files, name)) is not { } standard
+            || IsFromEnvironmentFlag(input, selected))
             return input with { Files = [.. selected], IsSelectedByVariable = true };
-        var standard = FindDefault(files);
-        if (selected.Length > 0 && !selected.Select(files.FullPath).SequenceEqual([files.FullPath(standard)]))
-            files.Context.Error.WriteLine($"{standard}: warning: only this file is read, although Docker Compose would "
-                + $"follow {StackPlanner.FileVariable}. To do so, add -c {string.Join(" -c ", selected)}; to read only "
-                + $"this file, add -c {standard}");
-        return input with { Files = [standard] };
+        return Array.TrueForAll(selected, name => HaveSameEffect(files, name, standard))
+            ? input with { Files = [standard] }
+            : throw CliException.Usage(
+                $"{StackPlanner.FileVariable} selects other files than {standard}, so nothing was read", null,
+                $"To follow it, add -c {string.Join(" -c ", selected)}. To read only {standard}, add -c {standard}");
+    }
+
+    /// <summary>The environment takes precedence over env files, so it must not select other files.</summary>
+    private static bool IsFromEnvironmentFlag(ComposeInput input, string[] selected) =>
+        !input.EnvironmentFiles.IsEmpty && selected.SequenceEqual(StackPlanner.FilesOfVariable(
+            input with { Variable = name => name == StackPlanner.FileVariable ? null : input.Variable(name) }));
+
+    /// <summary>The same file, or a link or copy in the same folder.</summary>
+    private static bool HaveSameEffect(InputFiles files, string name, string other)
+    {
+        var (path, otherPath) = (files.FullPath(name), files.FullPath(other));
+        return path == otherPath || (Path.GetDirectoryName(path) == Path.GetDirectoryName(otherPath)
+            && FileErrors.OrElse(
+                () => files.Read(path) is { } content && content.AsSpan().SequenceEqual(files.Read(otherPath)),
+                fallback: false));
     }
 
     private static string FindDefault(InputFiles files)
