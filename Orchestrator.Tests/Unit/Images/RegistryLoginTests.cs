@@ -75,6 +75,26 @@ public sealed class RegistryLoginTests
         Assert.That(kept, Has.Count.EqualTo(2));
     }
 
+    [TestCase("logout reg.example.com")]
+    [TestCase("service create -d --with-registry-auth --no-resolve-image reg.example.com/web")]
+    public async Task A_failing_helper_shows_its_error(string line)
+    {
+        config = """{"credsStore":"locked"}""";
+        var outcome = await RunAsync("", line.Split(' '));
+        Assert.That(outcome.ExitCode, Is.EqualTo(1));
+        Assert.That(outcome.Error, Does.Contain("docker-credential-locked get failed: the keychain is locked"));
+        Assert.That(daemon.Seen, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_failing_helper_does_not_affect_a_service_without_credentials()
+    {
+        config = """{"credsStore":"locked"}""";
+        daemon.On("POST /services/create", """{"ID":"s1"}""", 201);
+        var outcome = await RunAsync("", "service", "create", "-d", "--no-resolve-image", "nginx");
+        Assert.That((outcome.ExitCode, outcome.Error), Is.EqualTo((0, "")));
+    }
+
     [Test]
     public async Task A_helpers_identity_token_is_distinguished_from_a_password()
     {
@@ -172,6 +192,7 @@ public sealed class RegistryLoginTests
         var key = $"{name} {text}";
         return action switch
         {
+            _ when name == "locked" => new ProgramOutcome(1, "the keychain is locked"),
             "get" when !kept.ContainsKey(key) => new ProgramOutcome(1, "credentials not found in native keychain"),
             "get" => new ProgramOutcome(0, kept[key]),
             "erase" => new ProgramOutcome(kept.Remove(key) ? 0 : 1, ""),
