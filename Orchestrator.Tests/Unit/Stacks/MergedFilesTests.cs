@@ -57,21 +57,45 @@ public sealed class MergedFilesTests
         Assert.That((container.Env!.Single(), container.Mounts![0].Source), Is.EqualTo(("SUM=12", "/shop/db/data")));
     }
 
-    [Test]
-    public void Two_included_files_may_not_define_one_service()
+    [TestCase("networks: {n: {external: true, name: p}}", "networks: {n: {name: 'p', external: true}}")]
+    [TestCase("volumes: {v: }", "volumes: {v: {}}")]
+    [TestCase("volumes: {v: {labels: [a=1]}}", "volumes: {v: {labels: {a: '1'}}}")]
+    [TestCase("volumes: {v: {name: '${NAME}'}}", "volumes: {v: {name: a}}")]
+    [TestCase("secrets: {s: {file: ../key}}", "secrets: {s: {file: /shop/key}}")]
+    [TestCase("secrets: {s: {environment: SHARED}}", "secrets: {s: {environment: SHARED}}")]
+    [TestCase("services: {db: {image: a, ports: [80]}}", "services: {db: {image: a, ports: [80]}}")]
+    public void Two_included_files_may_have_equal_definitions(string first, string second)
     {
-        var input = new ComposeInput
-        {
-            Name = "shop", Files = ["own.yml"], Folder = "/shop", Home = "/h", Variable = _ => null,
-            ReadFile = path => path switch
-            {
-                "/shop/own.yml" => [.. "include: [a.yml, b.yml]"u8],
-                "/shop/a.yml" or "/shop/b.yml" => [.. "services: { db: { image: a } }"u8],
-                _ => null,
-            },
-        };
-        Assert.That(() => StackPlanner.Plan(input), Throws.TypeOf<ComposeException>().With.Message.Contains("services.db is also defined"));
+        Assert.That(() => StackPlanner.Plan(Including(first, second)), Throws.Nothing);
+        Assert.That(() => StackPlanner.Merge(Including(first, second), noInterpolate: true), Throws.Nothing);
     }
+
+    [TestCase("services: {db: {image: a}}", "services: {db: {image: b}}")]
+    [TestCase("services: {db: {image: a, command: [a, b]}}", "services: {db: {image: a, command: [b, a]}}")]
+    [TestCase("services: {db: {image: a, environment: {A: ''}}}", "services: {db: {image: a, environment: {A: }}}")]
+    [TestCase("networks: {n: {external: true}}", "networks: {n: {}}")]
+    [TestCase("volumes: {v: {name: '${NAME}'}}", null)]
+    [TestCase("secrets: {s: {file: key}}", null)]
+    [TestCase("secrets: {s: {environment: NAME}}", null)]
+    [TestCase("services: {db: {image: a, volumes: ['./data:/data']}}", null)]
+    [TestCase("services: {db: {build: {dockerfile: Dockerfile}}}", null)]
+    public void Definitions_with_different_meanings_are_refused(string first, string? second) => Assert.That(
+        () => StackPlanner.Plan(Including(first, second ?? first)),
+        Throws.TypeOf<ComposeException>().With.Message.Contains("is defined differently in the included file b/c.yml:1"));
+
+    private static ComposeInput Including(string first, string second) => new()
+    {
+        Name = "shop", Files = ["own.yml"], Folder = "/shop", Home = "/h", Variable = _ => null,
+        ReadFile = path => path switch
+        {
+            "/shop/own.yml" => [.. "include: [a/c.yml, b/c.yml]\nservices: {web: {image: a}}"u8],
+            "/shop/a/c.yml" => Encoding.UTF8.GetBytes(first),
+            "/shop/b/c.yml" => Encoding.UTF8.GetBytes(second),
+            "/shop/a/.env" => [.. "NAME=a\nSHARED=1"u8],
+            "/shop/b/.env" => [.. "NAME=b\nSHARED=1"u8],
+            _ => Path.GetFileName(path) == "key" ? [.. "key"u8] : null,
+        },
+    };
 
     [TestCase("include: [{ path: db/compose.yml, envfile: x }]\nservices: { web: { image: a } }", "include.envfile")]
     [TestCase("services: { a: { image: a }, web: { extends: { service: a, files: base/base.yml } } }", "extends.files")]

@@ -91,21 +91,21 @@ internal sealed class ProjectReader(
     /// <summary>Included files may not override each other's objects, which would be hard to debug.</summary>
     private YamlMap JoinIncluded(YamlMap joined, YamlMap next)
     {
+        var definitions = new IncludedDefinitions(sources, variables.AreLiteral);
         foreach (var section in next.Entries)
         {
             if (section.Value is not YamlMap others || Interpolation.IsIgnored(section.Key))
                 continue;
             var earlier = joined.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Location);
-            var seen = earlier.Entries.ToDictionary(
-                entry => entry.Key, entry => entry.KeyLocation, StringComparer.Ordinal);
+            var seen = earlier.Entries.ToDictionary(entry => entry.Key, StringComparer.Ordinal);
             var added = new List<YamlEntry>();
             foreach (var entry in others.Entries)
-                if (!seen.TryGetValue(entry.Key, out var location))
+                if (!seen.TryGetValue(entry.Key, out var first))
                     added.Add(entry);
-                else if (location != entry.KeyLocation)
-                    problems.Error(location, $"{section.Key}.{entry.Key} is also defined in the included file "
-                        + $"{entry.KeyLocation}: rename one of the two, or override it in a later file of the same "
-                        + "include path list");
+                else if (!definitions.AreEqual(section.Key, first, entry))
+                    problems.Error(first.KeyLocation, $"{section.Key}.{entry.Key} is defined differently in the "
+                        + $"included file {entry.KeyLocation}: rename one of the two, or override it in a later file "
+                        + "of the same include path list");
             joined = joined.With(section.Key, new YamlMap([.. earlier.Entries, .. added], earlier.Location));
         }
         return joined;
