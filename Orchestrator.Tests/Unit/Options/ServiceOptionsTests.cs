@@ -136,7 +136,7 @@ public sealed class ServiceOptionsTests
         where label.StartsWith(LabelNames.Prefix, StringComparison.Ordinal)
         where !IneffectiveLabels.Of(Spec($"{label[LabelNames.Prefix.Length..]}=1")).Any()
         select label,
-        Is.EquivalentTo(new[] { LabelNames.Semantics, LabelNames.Unapplied }));
+        Is.EquivalentTo(new[] { LabelNames.Semantics, LabelNames.Unapplied, LabelNames.Deferred, LabelNames.CreateSources }));
 
     private static ServiceSpec Spec(string service, string container = "") => new()
     {

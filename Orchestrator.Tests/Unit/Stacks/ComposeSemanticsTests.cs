@@ -109,11 +109,11 @@ public sealed class ComposeSemanticsTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         var harmless = string.Concat(Enumerable.Range(0, 600).Select(i => $"  s{i}: {{image: x, volumes: ['/a:/a:z']}}\n"));
-        var outcome = await new StackFolder(daemon.Address, $"services:\n{harmless}  a: {{image: x, cpu_shares: 2}}\n  b: {{image: x, gpus: all}}")
+        var outcome = await new StackFolder(daemon.Address, $"services:\n{harmless}  a: {{image: x, cpu_quota: 2}}\n  b: {{image: x, gpus: all}}")
             .RunAsync("diff shop");
         Assert.That(
             outcome.Error.Split('\n').Where(line => line.Contains("warning: ")).Select(line => line.Split(": ")[2]),
-            Is.EqualTo(new[] { "services.b.gpus", "services.a.cpu_shares", "services.s0.volumes (and in 599 other places)" }));
+            Is.EqualTo(new[] { "services.b.gpus", "services.a.cpu_quota", "services.s0.volumes (and in 599 other places)" }));
     }
 
     [TestCase("'/a:/a:z', '/b:/b:Z'", 1)]

@@ -180,7 +180,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task All_Compose_errors_are_reported_at_once_and_nothing_is_sent()
     {
-        folder.Files["compose.yaml"] = "services:\n  web: { image: nginx, prots: [80] }\n  db: { image: X Y, cpu_shares: 2 }\n";
+        folder.Files["compose.yaml"] = "services:\n  web: { image: nginx, prots: [80] }\n  db: { image: X Y, cpu_quota: 2 }\n";
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
         Assert.That(outcome.Error, Does.Contain("compose.yaml:3: warning: ").And.Contain("Error: 2 errors in the Compose files, so nothing was sent\n")

@@ -65,6 +65,7 @@ internal static class OptionFlags
         "update" or "rollback" => FlagSection.Update,
         "restart" => FlagSection.Restart,
         "apparmor" or "pid" or "privileged" or "runtime" or "service" => FlagSection.Container,
+        "cpu" or "memory" or "memswap" => FlagSection.Resources,
         "fs" or "run" or "expand" or "container" or "share" or "pre" => FlagSection.Container,
         "network" or "publish" or "balance" or "dns" or "allow" or "bandwidth" or "cloud" => FlagSection.Networking,
         "domain" or "http" => FlagSection.Http,

@@ -77,6 +77,7 @@ public static class StackPlanner
         {
             StackAliases.RequireUniqueContainerNames(services);
             new ReplicaVolumes(input.Name, planned, imageVolumes: _ => []).Apply();
+            stack.ShortBindSources.Label(planned);
         }
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";

@@ -18,6 +18,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         ServiceOptions.Privileged, ServiceOptions.Devices, ServiceOptions.HostPid, ServiceOptions.AppArmorProfile,
         ServiceOptions.ServiceAccount, ContainerOptions.FsGroup, ContainerOptions.RunAsNonRoot,
         ContainerOptions.ExpandsVariables, IsolationOptions.Runtime, IsolationOptions.CloudMetadata,
+        ResourceOptions.MemoryAndSwap, ResourceOptions.CpuShares,
     ];
 
     private static readonly string[] PerTaskFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];

@@ -14,6 +14,12 @@ public static class LabelNames
     /// <summary>On a service. See <see cref="Model.UnappliedKeys"/>.</summary>
     public const string Unapplied = "swarmnet.unapplied";
 
+    /// <summary>On an upgraded service: options of its Compose file that its next tasks will get.</summary>
+    public const string Deferred = "swarmnet.deferred";
+
+    /// <summary>On a service: the bind sources that Docker Compose would create, separated by colons.</summary>
+    public const string CreateSources = "swarmnet.create-sources";
+
     // Cluster labels.
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";

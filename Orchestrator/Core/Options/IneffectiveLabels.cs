@@ -40,7 +40,8 @@ public static class IneffectiveLabels
         ContainerOptions.WorldWritableLabel, ContainerOptions.SingleCopyLabel,
     ];
 
-    private static readonly FrozenSet<string> OfServices = [.. ServiceLabels, LabelNames.Unapplied];
+    private static readonly FrozenSet<string> OfServices =
+        [.. ServiceLabels, LabelNames.Unapplied, LabelNames.Deferred, LabelNames.CreateSources];
 
     /// <summary>With service options, because Kustomize and Helm give the same labels to all objects.</summary>
     private static readonly string[] OfFiles =

@@ -15,7 +15,7 @@ public static class PerContainerOptions
         PodOptions.PreStop.Label, PodOptions.PreStopSleep.Label, ServiceOptions.Pull.Label,
         ContainerOptions.RunAsNonRoot.Label, ContainerOptions.ExpandsVariables.Label, ServiceOptions.Privileged.Label,
         ServiceOptions.Devices.Label, ServiceOptions.AppArmorProfile.Label, ServiceOptions.DockerSocket.Label,
-        IsolationOptions.Runtime.Label,
+        IsolationOptions.Runtime.Label, .. ResourceOptions.All.Select(option => option.Label),
     ];
 
     /// <summary>The labels of all per-container options, for messages.</summary>

@@ -341,7 +341,7 @@ public static class ServiceOptions
         foreach (var option in GatewayOptions.All.Concat(HttpOptions.All).Concat(CanaryOptions.All)
             .Concat(NetworkPolicyOptions.All).Concat(PodOptions.All).Concat(ContainerOptions.All)
             .Concat(IdentityOptions.All).Concat(AutoscaleOptions.All).Concat(ActivationOptions.All)
-            .Concat(IsolationOptions.All))
+            .Concat(IsolationOptions.All).Concat(ResourceOptions.All))
             ByLabel.Add(option.Label, option);
     }
 

@@ -90,6 +90,8 @@ public sealed record RuntimeTask(
 
     public ResourceLimits Limits { get; init; } = new();
 
+    public ResourceTuning Tuning { get; init; }
+
     /// <summary>Host ports that the runtime binds for the task. Empty for a task with networks.</summary>
     public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
 

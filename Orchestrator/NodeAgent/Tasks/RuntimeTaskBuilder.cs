@@ -29,6 +29,7 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 task.TaskName, AllocatedResources.AddTo(container, task.Allocated))
             {
                 Limits = CapToNode(task.Template.Resources?.Limits ?? new()),
+                Tuning = ResourceTuning.Of(task.ServiceLabels, task.Template.Resources),
                 HostPorts = hasOwnAddress ? [] : task.HostPorts,
                 NetworkPorts = hasOwnAddress ? [.. task.HostPorts, .. task.IngressPorts] : [],
                 Namespace = task.Namespace,

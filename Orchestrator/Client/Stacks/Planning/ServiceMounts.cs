@@ -46,9 +46,13 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             if (mount is not null)
                 Apply(option, mount, text.Location);
         // As in Docker Compose, only the short syntax creates a missing source folder.
-        if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal)
-            && stack.ProjectPaths.ContainsKey(source))
-            stack.LocalFolders.Add(source);
+        if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal))
+        {
+            if (stack.ProjectPaths.ContainsKey(source))
+                stack.LocalFolders.Add(source);
+            else
+                stack.ShortBindSources.Add(source);
+        }
         return mount;
     }
 

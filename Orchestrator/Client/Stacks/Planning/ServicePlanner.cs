@@ -15,8 +15,10 @@ internal static class ServicePlanner
         var connections = ServiceConnections.Of(key, service, stack);
         var order = new ServiceOrder(service, stack);
         var restart = new ServiceRestart(service, deployment, stack.Services.OneShots.Contains(key), stack.IsCompose);
+        var resources = deployment.Resources();
         var labels = order.Labels().Concat(connections.Labels).Concat(options).Concat(restart.Labels())
-            .Concat(ServicePostStart.Labels(service, deployment, stack));
+            .Concat(ServicePostStart.Labels(service, deployment, stack))
+            .Concat(ServiceTuning.Labels(service, resources, stack.IsCompose));
         if (stack.Semantics == Semantics.Swarm)
             labels = labels.Append(KeyValuePair.Create(LabelNames.Semantics, LabelNames.SwarmSemantics));
         if (UnappliedKeysOf(key, service, stack) is { Length: > 0 } unapplied)
@@ -31,7 +33,7 @@ internal static class ServicePlanner
             TaskTemplate = new TaskSpecDto
             {
                 ContainerSpec = container,
-                Resources = deployment.Resources(),
+                Resources = resources,
                 RestartPolicy = restart.Policy,
                 Placement = deployment.Placement(),
                 Networks = connections.Attachments,

@@ -61,10 +61,11 @@ internal static class ServicePod
                 + "this one with docker and send it with swarmnet image push");
         if (container.Kind == PodContainerDto.Init)
             RejectSidecarOnlyKeys(service, spec);
-        options = options.SetItems(labels);
+        var resources = deployment.Resources();
+        options = options.SetItems(ServiceTuning.Labels(service, resources, stack.IsCompose)).SetItems(labels);
         var planned = new PodContainerDto
         {
-            Name = container.Name, Kind = container.Kind, ContainerSpec = spec, Resources = deployment.Resources(),
+            Name = container.Name, Kind = container.Kind, ContainerSpec = spec, Resources = resources,
             Options = options.IsEmpty ? null : options,
         };
         service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {container.Owner}");

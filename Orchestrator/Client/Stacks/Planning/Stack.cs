@@ -51,6 +51,8 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
     public Dictionary<string, PlannedPathVolume> PathVolumes { get; } = new(StringComparer.Ordinal);
 
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
+
+    public ShortBindSources ShortBindSources { get; } = new();
 }
 
 internal sealed record ProjectSources(SourceFiles Sources, ProjectVariables Variables)

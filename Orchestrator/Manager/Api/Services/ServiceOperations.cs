@@ -58,6 +58,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
             .. writeWarnings,
             .. RunningPodWarnings.Of(manager.State, stored),
             .. IgnoredRuntimes.Warnings(manager.State.Service(stored.Id)),
+            .. IgnoredTuning.Warnings(spec, manager.State.Service(stored.Id)),
             .. references.Warnings,
             .. mayBeDeployment
                 ? MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))

@@ -29,6 +29,7 @@ internal static class ServiceWrites
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct, Service? original = null)
     {
+        await CreatedSources.ExamineAsync(manager, spec, stored: null, ct);
         var service = NewService(manager, spec, registryAuth);
         if (original is { Spec.HasSafeDefaults: false })
             service = service with { Spec = service.Spec with { HasSafeDefaults = false } };
@@ -66,6 +67,7 @@ internal static class ServiceWrites
             MayFinish = spec.MayFinish && SetupSteps.Allows(spec) && manager.State.AllowsNewFields(),
         };
         SpecValidator.Check(spec);
+        spec = CreatedSources.Allow(manager, manager.State, spec, stored: null);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
         spec = GeneratedTags.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
         OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
@@ -92,6 +94,7 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
+        await CreatedSources.ExamineAsync(manager, spec, manager.State.ServiceNamed(stored.Name), ct);
         var pins = await AbsolutePathPins.ExamineAsync(manager, spec with { Name = stored.Name }, ct);
         var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
         {
@@ -276,7 +279,8 @@ internal static class ServiceWrites
         spec = spec with { MayFinish = old.Spec.MayFinish };
         var shown = DefaultsMapper.FilledSpecOf(state, old, manager.UserAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
-        return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
+        spec = CreatedSources.Allow(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
+        return old with { Spec = isDeployment ? IgnoredTuning.Omit(state, old, spec) : spec };
     }
 
     private static Change[] UpdateChanges(

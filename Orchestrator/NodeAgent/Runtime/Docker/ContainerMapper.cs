@@ -116,6 +116,9 @@ internal static class ContainerMapper
         return new Engine.HostConfig
         {
             Memory = task.Limits.MemoryBytes,
+            MemorySwap = task.Tuning.MemoryAndSwapBytes,
+            MemoryReservation = task.Tuning.SoftMemoryBytes,
+            CPUShares = task.Tuning.CpuShares,
             NanoCPUs = task.Limits.NanoCpus,
             PidsLimit = task.Limits.Pids == 0 ? null : task.Limits.Pids,
             OomScoreAdj = spec.OomScoreAdj,

@@ -132,7 +132,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
 
     private static bool HasUnsupportedOptions(BindOptions bind) =>
         bind.Propagation is not ("" or "rprivate" or "rslave")
-        || bind.NonRecursive || bind.ReadOnlyForceRecursive || bind.CreateMountpoint;
+        || bind.NonRecursive || bind.ReadOnlyForceRecursive;
 
     private static bool IsSystemPath(string path) =>
         SystemDirectories.Contains(path) || MountSources.IsWithin(path, "/proc") || MountSources.IsWithin(path, "/sys");

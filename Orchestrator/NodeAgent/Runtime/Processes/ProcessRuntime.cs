@@ -236,6 +236,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));
         if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
             LogUnenforced(unenforced);
+        if (task.Tuning is not { MemoryAndSwapBytes: 0, CpuShares: 0 })
+            task.Notify("the swap limit and CPU shares have no effect: this node runs tasks as processes");
         var ports = new PodProcesses(_inspector).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
         var sandbox = _sandboxes.Plan(task) with { Mounts = _mounts.Plan(task) };
         var planner = new ProcessPlanner(_options, _cgroups.Value);
