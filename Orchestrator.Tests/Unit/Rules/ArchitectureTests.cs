@@ -74,7 +74,7 @@ public sealed class ArchitectureTests
     {
         string[] own =
         [
-            "Applications", "Builders", "Chaos", "Compatibility", "Differential", "Harness", "Manual", "Operations", "Peers",
+            "Applications", "Builders", "Chaos", "Compatibility", "Differential", "Harness", "Manual", "Operations",
             "Rules", "Samples", "Simulation", "Soak",
         ];
         var folders = SourceTree.Tests.Select(file => file.Folder.Split('/').ElementAtOrDefault(2)).OfType<string>();
