@@ -27,6 +27,8 @@ public static class FileVersions
         SecretOrConfig[] existing = [.. Of(state, current)];
         return
         [
+            // Apply rejects a rotation that does not name all users, because it has missed a concurrent creation.
+            .. ServiceFiles.UsersOf(state, current).Select(Change.Precondition),
             // Service updates come first: they may require the current version before it is marked as replaced.
             .. existing.SelectMany(file => ServiceFiles.UsersOf(state, file)).DistinctBy(service => service.Id)
                 .SelectMany(service => ServiceRotation.Changes(state, service, existing, next.Id, now)),
@@ -35,6 +37,16 @@ public static class FileVersions
             .. DeleteUnused(state, existing.Skip(KeptVersions - 1), deleted: []),
         ];
     }
+
+    /// <summary>A client may have looked up an ID before a rotation. Its reference then means the current version,
+    /// unless it is pinned, or the service has that version already, as after a rollback.</summary>
+    /// <param name="stored">the spec that this one replaces or copies; null if there is none</param>
+    public static ServiceSpec WithCurrentVersions(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored) =>
+        ServiceFiles.MapReferences(spec, use =>
+            !use.IsPinned && Find(state, use.Id) is { IsReplaced: true } old
+            && (stored is null || !SpecReferences.FilesOf(stored).Any(kept => kept.Id == use.Id))
+                ? use with { Id = Of(state, old).First().Id }
+                : use);
 
     /// <summary>Strips the versions, so that specs that differ only in versions compare equal.</summary>
     public static ServiceSpec WithoutVersions(ServiceSpec spec) =>

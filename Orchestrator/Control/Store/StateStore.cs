@@ -152,7 +152,8 @@ public sealed class StateStore : IStateMachine
         foreach (var change in transaction.Changes)
         {
             var stored = builder.Find(change.Table, change.Key);
-            rejection = Check(change, stored, index) ?? ApplyChange(builder, change, stored, index);
+            rejection = Check(change, stored, index) ?? CheckRotation(state, transaction, change, stored)
+                ?? ApplyChange(builder, change, stored, index);
             if (rejection is not null)
                 return null;
         }
@@ -168,6 +169,19 @@ public sealed class StateStore : IStateMachine
             return Reject(RefusalKind.Exists, change);
         var expected = change.BaseVersion == Change.SameTransaction ? index : change.BaseVersion;
         return stored.Meta.Version == expected ? null : Reject(RefusalKind.Stale, change);
+    }
+
+    /// <summary>A rotation must have seen all services that use the file. No version shows that it has missed a new
+    /// one, because a service does not write the files that it refers to.</summary>
+    private static Rejection? CheckRotation(
+        StateSnapshot state, Transaction transaction, Change change, IStoreObject? stored)
+    {
+        if (change.Value is not SecretOrConfig { IsReplaced: true } || stored is not SecretOrConfig file
+            || file.IsReplaced || state.Format < Formats.DataDefaults)
+            return null;
+        var users = state.IndexEntries.StartingWith(IndexKey.OnFile(file.Id)).Select(entry => entry.Value);
+        var seen = transaction.Changes.Where(other => other.Table == Table.Services).Select(other => other.Key);
+        return users.Except(seen).Any() ? Reject(RefusalKind.Stale, change) : null;
     }
 
     private static Rejection Reject(RefusalKind kind, Change change) => new(kind, $"{change.Table}/{change.Key}");

@@ -34,7 +34,12 @@ internal static class ServiceWrites
         if (original is { Spec.HasSafeDefaults: false })
             service = service with { Spec = service.Spec with { HasSafeDefaults = false } };
         var pins = await AbsolutePathPins.ExamineAsync(manager, service.Spec, ct);
-        var warnings = await manager.CommitAsync(state => CreateChanges(state, service, pins), ct);
+        var warnings = await manager.CommitAsync(state =>
+        {
+            var copied = original is null ? null : state.Service(original.Id)?.Spec;
+            var current = FileVersions.WithCurrentVersions(state, service.Spec, copied);
+            return CreateChanges(state, service with { Spec = current }, pins);
+        }, ct);
         return (service.Id, [.. warnings, .. pins.Warnings]);
     }
 
@@ -276,7 +281,7 @@ internal static class ServiceWrites
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(isDeployment ? IgnoredRuntimes.Omit(manager, old, spec) : spec, old.Spec);
         spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasSafeDefaults = old.Spec.HasSafeDefaults };
-        spec = spec with { MayFinish = old.Spec.MayFinish };
+        spec = FileVersions.WithCurrentVersions(state, spec with { MayFinish = old.Spec.MayFinish }, old.Spec);
         var shown = DefaultsMapper.FilledSpecOf(state, old, manager.UserAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         spec = CreatedSources.Allow(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
