@@ -2,8 +2,6 @@ using Orchestrator.Core.Options;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.Tests.Support.Runtime.Docker;
-using Orchestrator.Tests.Unit.Access;
-using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Kubernetes;
 using static Orchestrator.Tests.Unit.Access.IsolationRig;
 

@@ -120,7 +120,7 @@ public sealed class MissingBindSourceTests
         _shop.RunsTasks = false;
         await DeployAsync(mount, key: "");
         Assert.That(IsCreated, Is.False);
-        var status = new Core.Model.TaskStatus
+        var status = new TaskStatus
         {
             State = TaskState.Rejected, StoredDetails = new() { HostPath = App.Spec.Template.Container.Mounts[0].Source },
         };
