@@ -5,6 +5,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.Tests.Support.Harness;
 
 namespace Orchestrator.Tests.Support.Networks;
@@ -184,8 +185,21 @@ internal sealed class RouterLab : IAsyncDisposable
         if (RestartsBeforeJoin)
             await RestartAsync(Hosts[host - 1], static settings => settings);
         await Hosts[host - 1].Network.JoinAsync(id, task.Process.Id, ready.Attachments, CancellationToken.None);
+        await UntilLinksCarryAsync(Hosts[host - 1], task);
         task.Serve();
         return task;
+    }
+
+    /// <summary>The kernel activates the router's end of a veth pair in the background once the task's end is up, and
+    /// drops packets until then. A real task takes longer than that to become ready, but a lab task is ready at once.
+    /// </summary>
+    private async Task UntilLinksCarryAsync(LabHost host, LabTask task)
+    {
+        var router = await RouterOfAsync(host);
+        foreach (var name in task.Row.Addresses.Select((_, index) => $"{VethPair.OuterName(task.Row.Id)}{index:00}"))
+            await Eventually.Get(
+                $"a carrier on {name}", () => RunAsync(router, "ip", "link", "show", "dev", name),
+                link => link.Contains(" state UP ", StringComparison.Ordinal));
     }
 
     /// <summary>Simulates the loss of the task's node: client connections get no FIN or RST.</summary>
