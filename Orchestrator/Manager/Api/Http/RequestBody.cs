@@ -23,6 +23,9 @@ internal static class RequestBody
     {
         if (http.Request.ContentLength > limit)
             throw TooLarge(limit);
+        // The server's own limit is 30 MB.
+        if (limit > Limit && http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
+            size.MaxRequestBodySize = null;
         using var lease = http.Features.GetRequiredFeature<RequestBodyLimiter>()
             .CreateLease(http.Features.Get<UserSession>()?.Principal.Name);
         var reader = http.Request.BodyReader;
