@@ -22,6 +22,21 @@ public sealed record ErrorDto
     /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>
     [JsonPropertyName("conflictsWith")]
     public IReadOnlyList<string>? ConflictsWith { get; set; }
+
+    /// <summary>The separate reasons for which a deployment was refused.</summary>
+    [JsonPropertyName("causes")]
+    public IReadOnlyList<ErrorCauseDto>? Causes { get; set; }
+}
+
+public sealed record ErrorCauseDto
+{
+    /// <summary>The namespace to which the commands in the texts refer.</summary>
+    public string Namespace { get; set; } = "";
+
+    /// <summary>Absent if the error's own message says everything.</summary>
+    public string? Message { get; set; }
+
+    public string? Fix { get; set; }
 }
 
 public sealed record DriverDto

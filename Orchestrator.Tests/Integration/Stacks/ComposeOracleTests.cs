@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Contracts;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Support.Stacks;
 

@@ -119,8 +119,7 @@ public sealed class ErrorCodeTests
 
     private static void CheckConflict(Answer response, string service)
     {
-        var error = ApiErrors.From((HttpStatusCode)response.Status, Encoding.UTF8.GetBytes(response.Body), "");
-        Assert.That(error.ConflictsWith, Has.Member(service));
+        Assert.That(response.Json["conflictsWith"]!.AsArray().Select(name => (string?)name), Has.Member(service));
         Assert.That(response.Message, Does.Contain(service));
     }
 

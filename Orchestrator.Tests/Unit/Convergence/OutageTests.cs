@@ -176,7 +176,6 @@ public sealed class OutageTests
             context => context with
             {
                 Clock = clock,
-                MaxDeploymentBytes = 0, // a scripted daemon cannot validate a batch
                 Variable = name => name == ApiAddress.Variable ? daemon.Address : null,
                 OpenInput = () => new MemoryStream("services: {web: {image: app}}"u8.ToArray()),
                 StartSsh = _ => ApiConnection.OpenRaw(ApiAddress.Parse(daemon.Address)),

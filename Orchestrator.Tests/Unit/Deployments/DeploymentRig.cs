@@ -52,7 +52,6 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
         context => Customize(context) with
         {
             FixedAddress = ApiAddress.Parse(host.TcpAddress()) with { Decorate = inner => new Handler(inner, this) },
-            MaxDeploymentBytes = IsTooLarge ? 0 : context.MaxDeploymentBytes,
             Clock = Clock ?? context.Clock,
             Variable = name => name == "SWARMNET_NAMESPACE" ? "blue" : null,
             OpenInput = () => new MemoryStream(Encoding.UTF8.GetBytes(input)),

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Contracts;

@@ -11,7 +11,7 @@ public sealed class ArchitectureTests
     private static readonly string[] SharedNamespaces = ["Core/Model", "Contracts"];
 
     [TestCase("Core", "")]
-    [TestCase("Contracts", "")]
+    [TestCase("Contracts", "Core")]
     [TestCase("Raft", "Core")]
     [TestCase("Control", "Core")]
     [TestCase("Manager", "Contracts Control Core Raft")]

@@ -1,8 +1,5 @@
 using System.Text;
 using Orchestrator.Client.CommandLine;
-using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Client.Stacks;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Deployments;
@@ -96,21 +93,22 @@ public sealed class ManifestStackTests
     [TestCase(null, 3UL)]
     [TestCase(2UL, 3UL)]
     [TestCase(7UL, 7UL)]
-    public void A_minimum_only_raises_the_present_replicas(ulong? present, ulong expected)
+    public async Task A_minimum_only_raises_the_present_replicas(ulong? present, ulong expected)
     {
-        var plan = new StackPlan
-        {
-            Name = "shop", IsFromManifests = true, Networks = [], Secrets = [], Configs = [], Warnings = [],
-            Services = [new("web", Spec(null), new SourceLocation(new ComposeFile("a", "a", ""), 1)) { MinReplicas = 3 }],
-        };
-        var state = new StackState { Services = present is null ? [] : [new ServiceDto { Spec = Spec(present) }] };
-        Assert.That(StackChanges.Diff(plan, state, prunes: false).Services.Single().Desired.Mode!.Replicated!.Replicas, Is.EqualTo(expected));
+        if (present is not null)
+            await DeployAsync($"\"Replicas\":{present}", 0);
+        await DeployAsync("", 3);
+        Assert.That(cluster.State.Services.Values.Single().Spec.Mode.Replicas, Is.EqualTo(expected));
 
-        static ServiceSpecDto Spec(ulong? replicas) => new()
+        async Task DeployAsync(string replicas, int minimum)
         {
-            Name = "shop_web", TaskTemplate = new(), Mode = new() { Replicated = new() { Replicas = replicas } },
-            Labels = new Dictionary<string, string> { ["com.docker.stack.namespace"] = "shop" },
-        };
+            var response = await cluster.Host.PostAsync("/swarmnet/v1/stacks/shop/deploy", $$"""
+                {"Semantics":"kubernetes","ResolveImages":"never","Namespaces":[{"Services":[{"MinReplicas":{{minimum}},"Spec":{
+                 "Name":"shop_web","Labels":{"com.docker.stack.namespace":"shop"},"Mode":{"Replicated":{ {{replicas}} } },
+                 "TaskTemplate":{"ContainerSpec":{"Image":"app"} } } }]}]}
+                """);
+            Assert.That(response.Status, Is.EqualTo(200), response.Body);
+        }
     }
 
     [Test]

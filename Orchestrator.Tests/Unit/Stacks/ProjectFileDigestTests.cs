@@ -1,6 +1,6 @@
 using Orchestrator.Client.CommandLine;
-using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Client.Commands.Stacks.Paths;
+using Orchestrator.Client.ProjectPaths;
+using Orchestrator.Client.Stacks;
 using Orchestrator.Contracts;
 using Orchestrator.Core.Options;
 
@@ -70,14 +70,15 @@ public sealed class ProjectFileDigestTests
     private async Task<ProjectFilesDto> DescribeAsync(string written)
     {
         string[] paths = written.Length == 0 ? ["app"] : ["app", written];
-        var changes = new StackChanges
+        var plan = new StackPlan
         {
+            Name = "shop", Networks = [], Secrets = [], Configs = [], Warnings = [],
             Folder = _folder,
             ProjectPaths = paths.Distinct().ToImmutableSortedDictionary(SourceOf, path => $"./{path}"),
-            Services = [.. paths.Select((path, index) => new ServiceChange(Spec(path, isOneShot: index == 0), Current: null))],
+            Services = [.. paths.Select((path, index) => new PlannedService($"s{index}", Spec(path, isOneShot: index == 0), default))],
         };
         var host = new CliContext { Out = TextWriter.Null, Error = TextWriter.Null, RunGit = (_, _, _) => Task.FromResult(_gitIndex) };
-        return (await ProjectFileDigests.OfOneShotsAsync(host.WithHostPaths(), isOnNode: true, changes, CancellationToken.None)).Single();
+        return (await ProjectFileDigests.OfOneShotsAsync(host.WithHostPaths(), isOnNode: true, plan, [], CancellationToken.None)).Single();
     }
 
     private string SourceOf(string path) => Path.GetFullPath(path, _folder);

@@ -35,7 +35,6 @@ internal sealed class StackFolder(string address, string compose)
         context => context with
         {
             Clock = clock ?? context.Clock,
-            MaxDeploymentBytes = IsTooLarge ? 0 : context.MaxDeploymentBytes,
             Folder = Path,
             Variable = name => name == "HOME" ? "/home/ann" : null,
             ReadFile = path => Files.TryGetValue(System.IO.Path.GetRelativePath(Path, path), out var text)

@@ -36,9 +36,6 @@ public sealed record CliContext
     /// <summary>False inside the daemon, because the time and memory of a template have no bound.</summary>
     internal bool AllowsTemplates { get; init; } = true;
 
-    /// <summary>A larger deployment is validated and sent request by request.</summary>
-    internal int MaxDeploymentBytes { get; init; } = DeploymentDto.MaxBytes;
-
     /// <summary><c>user@host</c>, as ssh takes it.</summary>
     public Func<string> SshDestination { get; init; } = () => "USER@HOST";
 

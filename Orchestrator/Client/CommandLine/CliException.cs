@@ -22,8 +22,8 @@ public sealed class CliException(int exitCode, string message, string? where = n
     /// <summary>The failure may be caused by a daemon restart or a leader election.</summary>
     public bool IsTransient { get; init; }
 
-    /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>
-    public IReadOnlyList<string> ConflictsWith { get; init; } = [];
+    /// <inheritdoc cref="ErrorDto.Causes"/>
+    public IReadOnlyList<ErrorCauseDto>? Causes { get; init; }
 
     public static CliException Usage(string message, string? where = null, string? fix = null) =>
         new(CommandLine.ExitCode.Usage, message, where, fix);

@@ -1,5 +1,5 @@
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Kubernetes;
 
 namespace Orchestrator.Client.Commands;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;

@@ -75,15 +75,23 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, SourceLocat
     /// <summary>If the spec has no replica count, the current count is raised to at least this.</summary>
     public ulong? MinReplicas { get; init; }
 
-    /// <summary>The services whose mounts this one gets too. See <see cref="ReplicaVolumes"/>.</summary>
-    public ImmutableArray<VolumeSource> VolumesFrom { get; init; } = [];
+    /// <summary>The services whose mounts this one gets too. See <see cref="ComposeVolumes"/>.</summary>
+    public ImmutableArray<VolumeSourceDto> VolumesFrom { get; init; } = [];
 
     /// <summary>The names of the services whose changes also replace this one's tasks.</summary>
     public ImmutableArray<string> RestartsWith { get; init; } = [];
-}
 
-/// <summary>An entry of <c>volumes_from</c>.</summary>
-public sealed record VolumeSource(string Service, bool ReadOnly);
+    public DesiredServiceDto ToDto() => new()
+    {
+        Spec = Spec,
+        Key = Key,
+        Location = $"{Location}",
+        MayFinish = MayFinish,
+        MinReplicas = MinReplicas,
+        VolumesFrom = VolumesFrom,
+        RestartsWith = RestartsWith,
+    };
+}
 
 /// <param name="Image"><c>name:tag</c></param>
 public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments)
@@ -121,4 +129,8 @@ public sealed record PlannedBackup(BackupPolicyDto Policy, SourceLocation Locati
 
 /// <summary>A secret or a config.</summary>
 /// <param name="Request">null for an external object, which must exist</param>
-public sealed record PlannedFile(string Name, TaskFileSpecDto? Request, SourceLocation Location);
+public sealed record PlannedFile(string Name, TaskFileSpecDto? Request, SourceLocation Location)
+{
+    /// <inheritdoc cref="DesiredFileDto.Equivalent"/>
+    public EquivalentDataDto? Equivalent { get; init; }
+}

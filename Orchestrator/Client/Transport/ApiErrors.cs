@@ -25,7 +25,7 @@ internal static class ApiErrors
             Status = (int)status,
             Code = code,
             IsTransient = !hasLeft && (int)status is 429 or (>= 500 and not 501),
-            ConflictsWith = error?.ConflictsWith ?? [],
+            Causes = error?.Causes,
         };
     }
 

@@ -4,6 +4,7 @@ using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Upgrades;
 
@@ -40,11 +41,12 @@ internal sealed class WriteGate(bool isOpen)
             : error;
 
     /// <summary>The requests that read, take a backup, sign in, or rescue a host, although they are not GET requests.
-    /// </summary>
+    /// Older managers lack the routes of a desired stack, so those need no check either.</summary>
     /// <param name="path">without the namespace</param>
     public static bool IsExempt(string path) => path.Split('?')[0].Split('/') is ["", "auth"]
         or ["", "swarm", "join" or "leave" or "unlock"]
         or ["", "swarmnet", "v1", "backup" or "restore" or "rotate-key" or "log-level" or "explain" or "page", ..]
+        or ["", "swarmnet", "v1", "stacks", _, "plan" or "deploy"]
         or ["", "swarmnet", "v1", "cluster-backup", "runs" or "snapshots" or "cancel"]
         or ["", "swarmnet", "v1", "volume-backups", _, "runs" or "snapshots" or "cancel"];
 
@@ -59,15 +61,6 @@ internal sealed class WriteGate(bool isOpen)
                 _check = CheckAsync(api, $"at {address}", ct);
             return _check;
         }
-    }
-
-    /// <summary>For a change that is safe only under a rule that managers of the previous release lack.</summary>
-    /// <param name="missingRule">what those managers would not do, as the predicate of a sentence</param>
-    /// <exception cref="CliException">the managers must be upgraded first</exception>
-    public async Task RequireCurrentAsync(ApiClient api, string missingRule, CancellationToken ct)
-    {
-        if (!isOpen && await ReadFormatAsync(api, ct) == UpgradeGate.OldestWritableFormat)
-            throw UpgradeErrors.PreviousCluster(missingRule);
     }
 
     /// <summary>A retried request must not pass only because the daemon was restarting during the check.</summary>

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Orchestrator.Contracts;
 
 /// <summary>
-/// The API writes of one stack deployment, in the order that the client prefers. The client posts them twice: for
-/// validation (a dry run that also orders them), and then as a submission, which stores them.
+/// A batch of API writes, in the preferred order. It is either validated (a dry run that also orders them), or
+/// submitted. A manager derives such a batch from a <see cref="DesiredStackDto"/>.
 /// </summary>
 public sealed record DeploymentDto
 {
@@ -217,6 +217,10 @@ public sealed record ComposeDifferenceDto
 [JsonSerializable(typeof(DeploymentStatusDto))]
 [JsonSerializable(typeof(IReadOnlyList<DeployedImageDto>))]
 [JsonSerializable(typeof(DeploymentDto))]
+[JsonSerializable(typeof(DesiredStackDto))]
+[JsonSerializable(typeof(StackPlanDto))]
+[JsonSerializable(typeof(ProjectStateDto))]
+[JsonSerializable(typeof(ManifestStateDto))]
 [JsonSerializable(typeof(DeploymentPlanDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class DeploymentJson : JsonSerializerContext

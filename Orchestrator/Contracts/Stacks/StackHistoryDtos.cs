@@ -1,3 +1,5 @@
+using Orchestrator.Core.Model;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>A deployment or rollback of a stack.</summary>
@@ -57,21 +59,44 @@ public sealed record StackChangeDto
     public const string Config = "config";
     public const string Network = "network";
     public const string BackupPolicy = "backup-policy";
+    public const string Namespace = "namespace";
 
     public const string Create = "create";
     public const string Update = "update";
     public const string Remove = "remove";
+    public const string Rotate = "rotate";
+    public const string Refresh = "refresh";
+    public const string None = "none";
 
-    /// <summary>One of the constants from <see cref="Service"/> to <see cref="BackupPolicy"/>.</summary>
+    /// <summary>One of the constants from <see cref="Service"/> to <see cref="Namespace"/>.</summary>
     public string Kind { get; set; } = "";
 
     public string Name { get; set; } = "";
 
-    /// <summary><c>create</c>, <c>update</c> or <c>remove</c>.</summary>
+    /// <summary><c>create</c>, <c>update</c> or <c>remove</c>. In a deployment's plan also <c>rotate</c> for new
+    /// content, <c>refresh</c> for a service that only gets registry credentials, and <c>none</c>.</summary>
     public string Action { get; set; } = "";
 
-    /// <summary>Only in the history, and in the plan of a rollback.</summary>
     public IReadOnlyList<SpecChangeDto>? Fields { get; set; }
+
+    /// <summary>The effect in words, such as <c>1 of 2 tasks would be replaced</c>.</summary>
+    public string? Summary { get; set; }
+
+    /// <summary>Of an existing service.</summary>
+    public string? Id { get; set; }
+
+    /// <summary>The resolved images of a service's containers.</summary>
+    public IReadOnlyList<string>? Images { get; set; }
+
+    /// <summary>A failure has paused the service's update, and the deployment retries it.</summary>
+    public bool Resumes { get; set; }
+
+    public IReadOnlyList<DefaultDto>? Defaults { get; set; }
+
+    public IReadOnlyList<string>? Warnings { get; set; }
+
+    /// <inheritdoc cref="DeploymentResultDto.Differences"/>
+    public IReadOnlyList<ComposeDifferenceDto>? Differences { get; set; }
 
     /// <inheritdoc cref="DeploymentResultDto.Deferred"/>
     public bool Deferred { get; set; }
@@ -80,6 +105,9 @@ public sealed record StackChangeDto
 /// <summary>The changes that return a stack to a revision.</summary>
 public sealed record StackRollbackDto
 {
+    /// <inheritdoc cref="StackPlanDto.Id"/>
+    public string? Id { get; set; }
+
     public ulong Revision { get; set; }
 
     /// <summary>In an order that the managers accept.</summary>

@@ -16,6 +16,10 @@ public static class RequiredUploads
             : [.. deployment.UploadServices.Distinct()
                 .Where(name => state.ServiceNamed(name)?.Spec.Template.HasUploads() == true)];
 
+    public static bool AreMissing(StateSnapshot state, ServiceTask task) =>
+        Restarts.DesiredOf(state, task) == TaskState.Running
+        && (task.Status.HasUnappliedUploads || StoredMessages.HasUnappliedUploads(task.Status));
+
     internal static RolloutStatus? FailureOf(
         StateSnapshot state, StackRevision revision, IEnumerable<ServiceRollout> rollouts)
     {
@@ -23,8 +27,7 @@ public static class RequiredUploads
             from rollout in rollouts
             where revision.Deployment!.UploadServices.Contains(rollout.Service.Spec.Name)
             from task in rollout.UpToDateTasks
-            where Restarts.DesiredOf(state, task) == TaskState.Running
-                && (task.Status.HasUnappliedUploads || StoredMessages.HasUnappliedUploads(task.Status))
+            where AreMissing(state, task)
             select $"{rollout.Service.Spec.Name}: {task.Status.Notice}").Distinct());
         var summary = UploadNames.Missing(isRollback: revision.RollbackTo is not null);
         return notices.Length == 0

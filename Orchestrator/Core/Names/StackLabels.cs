@@ -9,6 +9,9 @@ public static class StackLabels
     /// <summary>The stack of everything that <c>swarmnet apply</c> creates. It has no history.</summary>
     public const string Applied = "applied";
 
+    /// <summary>On the network that a namespace's manifests share, if a deployment has created it.</summary>
+    public const string SharedNetwork = "com.swarmnet.common";
+
     /// <summary>On a service: its image as written in the stack file.</summary>
     public const string Image = "com.docker.stack.image";
 

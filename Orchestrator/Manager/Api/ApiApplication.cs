@@ -12,6 +12,7 @@ using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Deployments;
+using Orchestrator.Manager.Api.Deployments.Planning;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Events;
@@ -93,6 +94,8 @@ public static class ApiApplication
         new NodeEndpoints(context).Map(app);
         new ServiceEndpoints(context).Map(app);
         new DeploymentEndpoints(context).Map(app);
+        new DesiredStackEndpoints(context).Map(app);
+        new StackStateEndpoints(context).Map(app);
         new TaskEndpoints(context).Map(app);
         new TaskAccessEndpoints(context).Map(app);
         new ClusterImageEndpoints(context).Map(app);

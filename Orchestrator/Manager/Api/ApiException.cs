@@ -1,3 +1,5 @@
+using Orchestrator.Raft.Algorithm;
+
 namespace Orchestrator.Manager.Api;
 
 /// <summary>An error response: an HTTP status from 400 up, a message for the user and a code for programs.</summary>
@@ -11,7 +13,10 @@ public sealed class ApiException(int status, string message, string? code = null
     /// <inheritdoc cref="ErrorDto.ConflictsWith"/>
     public IReadOnlyList<string>? ConflictsWith { get; init; }
 
-    public ErrorDto ToDto() => new() { Message = Message, Code = Code, ConflictsWith = ConflictsWith };
+    /// <inheritdoc cref="ErrorDto.Causes"/>
+    public IReadOnlyList<ErrorCauseDto>? Causes { get; init; }
+
+    public ErrorDto ToDto() => new() { Message = Message, Code = Code, ConflictsWith = ConflictsWith, Causes = Causes };
 
     public static ApiException Bad(string message, string? code = null) =>
         new(StatusCodes.Status400BadRequest, message, code);

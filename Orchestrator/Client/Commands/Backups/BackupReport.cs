@@ -1,5 +1,5 @@
 using Orchestrator.Client.Rendering;
-using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Backups;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Client.Commands.Recovery;
 using Orchestrator.Client.Commands.Volumes;
-using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Backups;
 

@@ -1,4 +1,4 @@
-using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Contexts;
 
 namespace Orchestrator.Client.Commands.Certificates;

@@ -1,4 +1,4 @@
-using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Transport;
 

@@ -1,6 +1,6 @@
 using Orchestrator.Client.Commands.Imports.Planning;
 using Orchestrator.Client.Commands.Scheduling;
-using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Secrets;
 
 namespace Orchestrator.Client.Commands.Imports;
 

@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Imports.Planning;
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Secrets;
-using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports;
 
@@ -26,7 +25,7 @@ internal static class ObjectImport
             [.. findings, .. plan.Findings, .. missing.Where(plan.IsUsed).Select(SecretSources.Missing)];
         foreach (var secret in state.New.Secrets)
             if (secretData.TryGetValue(secret.Spec.Name!, out var file)
-                && !await StackState.HasDataAsync(import.Cli, secret, file, ct))
+                && !await HasDataAsync(import.Cli, secret, file, ct))
                 all.Warn(ImportRisks.Existing, $"secret {secret.Spec.Name}",
                     "swarmnet's secret of that name is used, although the file differs: see swarmnet secret update");
         // Open points are blockers, and warnings that --accept does not list.
@@ -65,6 +64,22 @@ internal static class ObjectImport
             import.Log($"Creating secret {secret.Name}");
             await api.CreateFileAsync(
                 SecretOrConfigClient.Secret, secret with { Data = secretData[secret.Name!], Driver = null }, ct);
+        }
+    }
+
+    /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
+    private static async Task<bool> HasDataAsync(
+        Invocation cli, TaskFileDto secret, ReadOnlyMemory<byte>? data, CancellationToken ct)
+    {
+        var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = data };
+        try
+        {
+            await cli.Api.UpdateFileAsync(SecretOrConfigClient.Secret, secret, probe, ct);
+            return true;
+        }
+        catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)
+        {
+            return false;
         }
     }
 }

@@ -1,39 +1,42 @@
-using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent.</summary>
+/// <summary>The changes of an <c>apply</c> or <c>delete</c> in one namespace, not yet sent.</summary>
 /// <remarks>Kubernetes objects are translated into services, secrets and configs, each labeled with its origin: the
 /// object's <c>Kind/name</c>. Each manifest is also stored in a config, like kubectl's last-applied-configuration, for
 /// the next command to compare with.</remarks>
 /// <param name="configs">the configs that store the applied manifests, by <c>Kind/name</c></param>
 internal sealed class AppliedNamespace(
-    StackState state, ApplyPlanner planner, NamespaceDeploy deploy, Dictionary<string, TaskFileSpecDto> configs)
+    NamespaceObjectsDto state, ApplyPlanner planner, string name, Dictionary<string, TaskFileSpecDto> configs)
 {
     private readonly Dictionary<string, StoredObject> _lastApplied =
         StoredObject.In(state).ToDictionary(obj => obj.Origin, StringComparer.Ordinal);
 
-    public NamespaceDeploy Deploy => deploy;
+    private readonly List<RemovalDto> _removals = [.. planner.Removals];
+    private NamespacePlanDto _result = new();
+
+    public string Name => name;
 
     private ApplyPlanner Planner => planner;
 
     /// <summary>The <c>Kind/name</c> of every applied object, even if its manifest has not been stored yet.</summary>
-    public static IReadOnlySet<string> OriginsIn(StackState state) => DeployedOrigins(state)
+    public static IReadOnlySet<string> OriginsIn(NamespaceObjectsDto state) => DeployedOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
-    public static IEnumerable<IReadOnlyDictionary<string, string>?> LabelsIn(StackState state) =>
-        state.Services.Select(service => service.Spec.Labels).Concat(state.Names.Select(name => name.Spec.Labels))
+    public static IEnumerable<IReadOnlyDictionary<string, string>?> LabelsIn(NamespaceObjectsDto state) =>
+        state.Services.Select(service => service.Spec.Labels).Concat(state.ServiceNames.Select(name => name.Spec.Labels))
             .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels));
 
-    public static async Task<AppliedNamespace> PreviewApplyAsync(
-        Invocation cli, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> applied, CancellationToken ct)
+    public static AppliedNamespace ForApply(
+        Invocation cli, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> applied)
     {
         var isDefined = applied.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
-        var state = await targets.ReadStateAsync(ns, isDefined, ct);
-        var planner = ComposeFiles.Read(cli, () => new ApplyPlanner(ns, state, applied, []), areManifests: true);
+        var state = targets.ObjectsIn(ns, isDefined);
+        var planner = ComposeFiles.Read(
+            cli, () => new ApplyPlanner(ns, state, targets.Gateway, applied, []), areManifests: true);
         ComposeFiles.Warn(cli, planner.NewWarnings(applied.Select(obj => obj.Location.Source)));
         var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A Namespace's manifest is not stored, because that config would keep the namespace from being removed.
@@ -45,7 +48,7 @@ internal sealed class AppliedNamespace(
                     $"{KubeName.Of(obj)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
                     $"at {obj.Location}");
         }
-        return new AppliedNamespace(state, planner, await CheckAsync(targets, ns, state, planner, ct), configs);
+        return new AppliedNamespace(state, Check(targets.In(ns), planner), ns, configs);
     }
 
     /// <summary>Rejects a PersistentVolume that several namespaces claim. The translator cannot detect that,
@@ -59,123 +62,116 @@ internal sealed class AppliedNamespace(
             var users = namespaces.Where(ns => ns.Planner.ClaimsVolume(volume)).ToList();
             if (users.Count > 1)
                 throw new CliException(ExitCode.Conflict,
-                    $"claims of the namespaces {string.Join(", ", users.Select(ns => ns.Deploy.Name))} would share "
+                    $"claims of the namespaces {string.Join(", ", users.Select(ns => ns.Name))} would share "
                     + $"{KubeName.Of(volume)}, so nothing was sent", $"at {volume.Location}",
                     "Give the volume a claimRef with the namespace and name of one claim, and remove its name from "
                     + "the others.");
         }
     }
 
-    public static async Task<AppliedNamespace> PreviewDeleteAsync(
-        TargetNamespaces targets, string ns, StackState state, IReadOnlyCollection<string> deletedOrigins,
-        CancellationToken ct)
+    public static AppliedNamespace ForDelete(
+        TargetNamespaces targets, string ns, NamespaceObjectsDto state, IReadOnlyCollection<string> deletedOrigins)
     {
         ApplyPlanner planner;
         try
         {
-            planner = new ApplyPlanner(ns, state, [], deletedOrigins);
+            planner = new ApplyPlanner(ns, state, targets.Gateway, [], deletedOrigins);
         }
         catch (ComposeException e)
         {
-            throw StackConflicts.InUseError(e.Problems.Where(problem => problem.IsError)
-                .Select(problem => $"{problem.Location.Source.Name} would become invalid: {problem.Text}"));
+            var reasons = e.Problems.Where(problem => problem.IsError)
+                .Select(problem => $"{problem.Location.Source.Name} would become invalid: {problem.Text}");
+            throw new CliException(
+                ExitCode.Conflict, "objects that would be removed are still needed, so nothing was sent",
+                string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
         }
         // If no service changes, the warnings would only report objects that have become unused.
         if (!planner.Plan.Services.IsEmpty)
             ComposeFiles.Warn(targets.In(ns), planner.NewWarnings([]));
-        return new AppliedNamespace(state, planner, await CheckAsync(targets, ns, state, planner, ct), configs: []);
+        return new AppliedNamespace(state, Check(targets.In(ns), planner), ns, configs: []);
     }
 
-    /// <summary>Stores the manifests last, so that a rerun of an interrupted command finds the same changes.</summary>
     public static async Task DeployAsync(
-        IReadOnlyList<AppliedNamespace> namespaces, bool isDryRun, CancellationToken ct)
+        TargetNamespaces targets, List<AppliedNamespace> namespaces, bool isDryRun, CancellationToken ct)
     {
-        var deployment = new StackDeployment(
-            [.. namespaces.Select(ns => ns.Deploy)], TextWriter.Null, namespaces.SelectMany(ns => ns.ConfigRequests()))
+        if (namespaces.Count == 0)
+            return;
+        var document = await targets.DocumentAsync(namespaces.ConvertAll(ns => ns.ToDto(!targets.Exists(ns.Name))), ct);
+        var sender = targets.Sender(namespaces.Select(ns => ns.Name));
+        var plan = await DeploymentClient.SendAsync(sender, StackNames.Applied, document, !isDryRun, ct);
+        foreach (var (ns, result) in namespaces.Zip(plan.Namespaces))
         {
-            // The Raft index for optimistic concurrency, requested through a namespace that already exists.
-            BaseIndex = isDryRun || namespaces.Count == 0
-                ? null
-                : await namespaces[0].Deploy.ExistingCli.Api.GetDeploymentBaseIndexAsync(ct),
-        };
-        await deployment.ValidateAsync(isDryRun, ct);
-        if (!isDryRun)
-            await deployment.SendAsync(retrier: null, waits: false, ct);
+            ns._result = result;
+            if (isDryRun)
+                DeploymentOutput.WriteMessages(targets.In(ns.Name), result);
+            else
+                new DeploymentOutput(targets.In(ns.Name), result).Write(TextWriter.Null, hasHeading: false, waits: false);
+        }
     }
 
     /// <summary>Adds the removal of services and Kubernetes Services that no apply created.</summary>
-    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> kubeServices) =>
-        Deploy.Changes = Deploy.Changes with
-        {
-            Removed = [.. Deploy.Changes.Removed.Union(services)],
-            RemovedNames = [.. Deploy.Changes.RemovedNames.Union(kubeServices)],
-        };
+    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> kubeServices) => _removals.AddRange(
+    [
+        .. ApplyScope.RemovalsOf(StackChangeDto.Service, services.Select(service => service.Spec.Name)),
+        .. ApplyScope.RemovalsOf(StackChangeDto.ServiceName, kubeServices.Select(service => service.Spec.Name)),
+    ]);
 
     /// <returns>the result as kubectl prints it: created, configured or unchanged</returns>
-    public string OutcomeOf(KubeName name)
+    public string OutcomeOf(KubeName kube)
     {
-        if (name.Kind == KubeKind.Namespace)
-            return Deploy.IsNew ? "created" : "unchanged";
-        var previous = planner.Removed.Contains(name.Origin) ? null : _lastApplied.GetValueOrDefault(name.Origin);
-        if (previous is null && !DeployedOrigins(state).Contains(name.Origin))
+        if (kube.Kind == KubeKind.Namespace)
+            return _result.Changes.Any(one => one is { Kind: StackChangeDto.Namespace, Action: StackChangeDto.Create })
+                ? "created"
+                : "unchanged";
+        var previous = planner.Removed.Contains(kube.Origin) ? null : _lastApplied.GetValueOrDefault(kube.Origin);
+        if (previous is null && !DeployedOrigins(state).Contains(kube.Origin))
             return "created";
-        return previous?.Has(configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
+        return previous?.Has(configs[kube.Origin]) == true && !HasChanges(kube) ? "unchanged" : "configured";
     }
 
-    private bool HasChanges(KubeName name)
+    private bool HasChanges(KubeName kube) => _result.Changes
+        .Where(change => change.Action is not (StackChangeDto.None or StackChangeDto.Refresh or StackChangeDto.Remove))
+        .Any(change => change.Kind == StackChangeDto.Namespace
+            ? kube.Kind == KubeKind.ResourceQuota
+            : OriginOf(change.Kind, change.Name, planner.Plan) == kube.Origin);
+
+    private static string? OriginOf(string kind, string item, StackPlan plan) => kind switch
     {
-        var changes = Deploy.Changes; // its Names are the Kubernetes Services
-        var changedLabels = changes.Services.Where(change => change.IsChange).Select(change => change.Desired.Labels)
-            .Concat(changes.Names.Where(change => change.IsChange).Select(change => change.Desired.Labels))
-            .Concat(changes.Secrets.Concat(changes.Configs).Where(change => change.Kind != FileChangeKind.None)
-                .Select(change => change.Desired?.Labels));
-        if (changedLabels.Select(StackNames.OriginOf).Contains(name.Origin))
-            return true;
-        var changesBackup = Deploy.Plan.Backups.Where(declared => declared.Origin == name.Origin)
-            .Any(declared => changes.Backups.Any(change => change.Desired == declared.Policy));
-        return changesBackup || (name.Kind == KubeKind.ResourceQuota && Deploy.Quota is not null);
-    }
+        StackChangeDto.BackupPolicy => plan.Backups.First(backup => backup.Policy.Volume == item).Origin,
+        StackChangeDto.Service => StackNames.OriginOf(plan.Services.First(one => one.Spec.Name == item).Spec.Labels),
+        StackChangeDto.ServiceName => StackNames.OriginOf(plan.ServiceNames.First(one => one.Spec.Name == item).Spec.Labels),
+        _ => StackNames.OriginOf((kind == StackChangeDto.Secret ? plan.Secrets : plan.Configs)
+            .FirstOrDefault(file => file.Name == item)?.Request?.Labels),
+    };
 
-    private static async Task<NamespaceDeploy> CheckAsync(
-        TargetNamespaces targets, string ns, StackState state, ApplyPlanner planner, CancellationToken ct)
+    private static ApplyPlanner Check(Invocation cli, ApplyPlanner planner)
     {
         if (planner.StorageChanges.ToList() is [_, ..] remounted)
-            throw targets.In(ns).Hints.Apply(StackConflicts.StorageChangeError(remounted));
+            throw cli.Hints.Apply(new CliException(
+                ExitCode.Conflict, $"{StorageChange.Problem(remounted)}, so nothing was sent", StorageChange.Cause,
+                StorageChange.Fix(remounted)));
         // The translation omits an invalid NetworkPolicy, so its workloads would accept every caller.
         if (planner.InvalidNetworkPolicies.ToList() is [_, ..] omittedPolicies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
                 string.Join('\n', omittedPolicies), "Apply a corrected NetworkPolicy, or delete it.");
-        state = await state.CompareSecretsAsync(targets.In(ns), planner.Plan, ct);
-        return await targets.CheckAsync(ns, planner.Quota, planner.Plan, state, planner.Diff(state), ct);
+        return planner;
     }
 
-    private static IEnumerable<string> DeployedOrigins(StackState state) => LabelsIn(state)
+    private static IEnumerable<string> DeployedOrigins(NamespaceObjectsDto state) => LabelsIn(state)
         .Where(labels => StackNames.Of(labels) == StackNames.Applied).Select(StackNames.OriginOf).OfType<string>();
 
-    private IEnumerable<StackRequest> ConfigRequests()
+    private DesiredNamespaceDto ToDto(bool isNew)
     {
-        var (api, kind) = (Deploy.Cli.Api, SecretOrConfigClient.Config); // the API calls secrets and configs "files"
-        foreach (var (origin, config) in configs)
-            if (_lastApplied.GetValueOrDefault(origin) is not { } previous)
-                yield return ConfigRequest("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
-            else if (!previous.Has(config))
-                yield return ConfigRequest("rotate", origin, config,
-                    ct => api.CreateFileVersionAsync(kind, previous.Config.Id, config, deferred: null, ct));
-        foreach (var (origin, previous) in _lastApplied)
-            if (planner.Removed.Contains(origin) && !configs.ContainsKey(origin))
-                yield return ConfigRequest(
-                    "remove", origin, null, ct => api.RemoveFileAsync(kind, previous.Config.Id, ct));
-    }
-
-    private StackRequest ConfigRequest(
-        string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
-    {
-        var name = (_lastApplied.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;
-        return new(Deploy.Cli, $"{verb} config", name, send)
+        var desired = StackDocument.Of(planner.Plan);
+        var obsolete = _lastApplied.Where(pair => planner.Removed.Contains(pair.Key) && !configs.ContainsKey(pair.Key));
+        return desired with
         {
-            Subject = origin, Body = config, Phase = DeploymentPhases.Finish,
-            MapError = StackRequest.NeedsAdministrator,
+            Name = name,
+            Create = isNew,
+            Quota = planner.Quota,
+            Configs = [.. desired.Configs, .. configs.Values.Select(spec => new DesiredFileDto { Name = spec.Name!, Spec = spec })],
+            Removals = [.. _removals, .. ApplyScope.RemovalsOf(StackChangeDto.Config, obsolete.Select(pair => pair.Value.Config.Spec.Name))],
         };
     }
 }

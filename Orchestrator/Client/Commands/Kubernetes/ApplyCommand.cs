@@ -13,7 +13,7 @@ internal static class ApplyCommand
             "swarmnet apply -f deployment.yaml -f service.yaml", "swarmnet apply -n shop -R -f manifests/",
             "kustomize build overlays/production | swarmnet apply -f -",
         ],
-        Flags = [.. KubectlFlags.Create(), .. StackImages.Flags(defaultValue: ImageFlags.Changed)],
+        Flags = [.. KubectlFlags.Create(), .. StackDocument.ImageOptions(defaultValue: ImageFlags.Changed)],
     };
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
@@ -22,19 +22,21 @@ internal static class ApplyCommand
         if (!cli.Has(KubectlFlags.Files))
             throw CliException.Usage("no manifests are specified", null, "Use -f FILE, -f FOLDER or -f -.");
         var manifests = KubectlFlags.ReadManifests(cli);
-        var targets = await TargetNamespaces.ReadAsync(cli, ct);
-        var groups = KubectlFlags.ByNamespace(cli, targets.Current, manifests);
-        var namespaces = new List<AppliedNamespace>();
-        foreach (var given in groups)
-            namespaces.Add(await AppliedNamespace.PreviewApplyAsync(cli, targets, given.Key, [.. given], ct));
-        AppliedNamespace.RejectSharedVolumes(namespaces, manifests);
-        await AppliedNamespace.DeployAsync(namespaces, dryRun is not null, ct);
+        var (groups, namespaces) = await DeployRetrier.WithFreshPlanAsync(async () =>
+        {
+            var targets = await TargetNamespaces.ReadAsync(cli, manifests, ct);
+            var given = KubectlFlags.ByNamespace(cli, targets.Current, manifests);
+            var applied = given.Select(ns => AppliedNamespace.ForApply(cli, targets, ns.Key, [.. ns])).ToList();
+            AppliedNamespace.RejectSharedVolumes(applied, manifests);
+            await AppliedNamespace.DeployAsync(targets, applied, dryRun is not null, ct);
+            return (given, applied);
+        });
         foreach (var manifest in manifests)
         {
             var name = KubeName.Of(manifest);
             var outcome = KubectlFlags.IsSkippedHook(manifest)
                 ? "skipped (Helm hook)"
-                : namespaces.First(ns => groups[ns.Deploy.Name].Contains(manifest)).OutcomeOf(name);
+                : namespaces.First(ns => groups[ns.Name].Contains(manifest)).OutcomeOf(name);
             cli.Out.WriteLine($"{name} {outcome}{dryRun}");
         }
     }

@@ -18,13 +18,14 @@ internal sealed class ApplyPlanner
 
     /// <exception cref="ComposeException">an object is invalid, or needs an object that is being deleted</exception>
     public ApplyPlanner(
-        string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
+        string ns, NamespaceObjectsDto state, GatewayPortsDto gateway, IReadOnlyList<Manifest> given,
+        IReadOnlyCollection<string> deletedOrigins)
     {
         var stored = StoredObject.In(state); // the manifests of earlier commands
         _input = new ManifestInput
         {
             Stack = StackNames.Applied, Namespace = ns, Manifests = [.. given], IsIncremental = true,
-            Existing = ExistingObjects.In(ns, state, StackNames.Applied), Gateway = state.Gateway,
+            Existing = ExistingObjects.In(ns, state, StackNames.Applied), Gateway = gateway,
         };
         _before = AppliedPlan.Of(_input with { Manifests = [] }, stored, maySkip: _ => true);
         _scope = new ApplyScope(state, _before.Stack, given, deletedOrigins);
@@ -95,9 +96,7 @@ internal sealed class ApplyPlanner
             plan.Stack.Services.SelectMany(service => MountSourcesOf(service.Spec));
     }
 
-    /// <param name="state">the result of <see cref="StackState.CompareSecretsAsync"/> for <see cref="Plan"/></param>
-    public StackChanges Diff(StackState state) =>
-        _scope.LimitRemovals(StackChanges.Diff(Plan, state, prunes: false).WithPruning(_after.Stack, state));
+    public IEnumerable<RemovalDto> Removals => _scope.Removals(_after.Stack);
 
     /// <summary>Skips an object that was already invalid. One that this command makes invalid is an error.</summary>
     private AppliedPlan TranslateAfter(ManifestInput input) =>

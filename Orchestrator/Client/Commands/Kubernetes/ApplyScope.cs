@@ -11,7 +11,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <param name="live">the objects in the cluster</param>
 /// <param name="before">the translation of the manifests that were stored before the command</param>
 internal sealed class ApplyScope(
-    StackState live, StackPlan before, IEnumerable<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
+    NamespaceObjectsDto live, StackPlan before, IEnumerable<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
 {
     public HashSet<string> Origins { get; } = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
 
@@ -40,19 +40,27 @@ internal sealed class ApplyScope(
         };
     }
 
-    /// <summary>Pruning removes everything that the new translation lacks. This keeps only the removals that the
-    /// command causes: it names the object, or the object was still in the translation before it.</summary>
-    public StackChanges LimitRemovals(StackChanges pruned) => pruned with
-    {
-        Removed = [.. pruned.Removed.Where(service =>
-            InCommand(service.Spec.Labels) || ServiceBefore(service.Spec.Name) is not null)],
-        RemovedNames = [.. pruned.RemovedNames.Where(name =>
-            InCommand(name.Spec.Labels) || ServiceNameBefore(name.Spec.Name) is not null)],
-        RemovedBackups = [.. pruned.RemovedBackups.Where(policy =>
-            before.Backups.Any(old => old.Policy.Volume == policy.Volume && Origins.Contains(old.Origin)))],
-        RemovedSecrets = FilesToRemove(pruned.RemovedSecrets, live.Secrets),
-        RemovedConfigs = FilesToRemove(pruned.RemovedConfigs, live.Configs),
-    };
+    /// <summary>Of the applied objects that the new translation lacks, those whose removal the command causes: it names
+    /// the object, or the object was still in the translation before it.</summary>
+    public IEnumerable<RemovalDto> Removals(StackPlan after) =>
+    [
+        .. RemovalsOf(StackChangeDto.Service, live.Services.Select(service => service.Spec)
+            .Where(spec => IsApplied(spec.Labels) && (InCommand(spec.Labels) || ServiceBefore(spec.Name) is not null))
+            .Select(spec => spec.Name).Except(after.Services.Select(service => service.Spec.Name))),
+        .. RemovalsOf(StackChangeDto.ServiceName, live.ServiceNames.Select(name => name.Spec)
+            .Where(spec => IsApplied(spec.Labels) && (InCommand(spec.Labels) || ServiceNameBefore(spec.Name) is not null))
+            .Select(spec => spec.Name).Except(after.ServiceNames.Select(name => name.Spec.Name))),
+        .. RemovalsOf(StackChangeDto.Secret, FilesToRemove(live.Secrets, after.Secrets)),
+        .. RemovalsOf(StackChangeDto.Config, FilesToRemove(live.Configs, after.Configs)),
+        .. RemovalsOf(StackChangeDto.BackupPolicy, before.Backups.Where(old => Origins.Contains(old.Origin))
+            .Select(old => old.Policy.Volume).Except(after.Backups.Select(backup => backup.Policy.Volume))),
+    ];
+
+    public static IEnumerable<RemovalDto> RemovalsOf(string kind, IEnumerable<string?> names) =>
+        names.Select(name => new RemovalDto { Kind = kind, Name = name! });
+
+    private static bool IsApplied(IReadOnlyDictionary<string, string>? labels) =>
+        StackNames.Of(labels) == StackNames.Applied;
 
     private PlannedService? ToSendOrNull(PlannedService service)
     {
@@ -67,7 +75,7 @@ internal sealed class ApplyScope(
     /// <summary>Sends a service name that is in the command, is new, or has changed and still exists.</summary>
     private bool ShouldSend(ServiceNameSpecDto spec) => InCommand(spec.Labels)
         || ServiceNameBefore(spec.Name) is not { } old
-        || (!ServiceNameRules.AreSame(old, spec) && live.Names.Any(current => current.Spec.Name == spec.Name));
+        || (!ServiceNameRules.AreSame(old, spec) && live.ServiceNames.Any(current => current.Spec.Name == spec.Name));
 
     /// <summary>Sends the data of the secrets or configs that the command names, and only refers to others.</summary>
     /// <param name="references">all that the services mount; a merged spec may mount unplanned ones</param>
@@ -87,12 +95,11 @@ internal sealed class ApplyScope(
 
     /// <summary>Prunes only the Secrets and ConfigMaps that the command names, as the translation may omit others.
     /// A deleted object is removed completely, even if a workload still refers to its keys.</summary>
-    private ImmutableArray<TaskFileDto> FilesToRemove(
-        ImmutableArray<TaskFileDto> pruned, IReadOnlyList<TaskFileDto> existing) =>
-        [.. pruned.Where(file => InCommand(file.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
-
-    private bool BelongsToDeletedObject(TaskFileDto file) => StackNames.Of(file.Spec.Labels) == StackNames.Applied
-        && deletedOrigins.Contains(StackNames.OriginOf(file.Spec.Labels));
+    private IEnumerable<string?> FilesToRemove(IReadOnlyList<TaskFileDto> existing, ImmutableArray<PlannedFile> planned) =>
+        from spec in existing.Select(file => file.Spec)
+        where IsApplied(spec.Labels) && InCommand(spec.Labels)
+        where deletedOrigins.Contains(StackNames.OriginOf(spec.Labels)) || planned.All(file => file.Name != spec.Name)
+        select spec.Name;
 
     private PlannedService? ServiceBefore(string? name) =>
         before.Services.FirstOrDefault(service => service.Spec.Name == name);

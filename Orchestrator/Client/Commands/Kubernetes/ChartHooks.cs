@@ -22,7 +22,7 @@ internal sealed class ChartHooks(NamespacePlan ns)
         && HookOf(service.Spec.Labels)?.Events.Contains(phase) == true && HookRunIds.OutcomeOf(service) != "complete";
 
     /// <summary>Secrets and configs that are hooks keep their stored data: charts generate a password once.</summary>
-    public StackPlan KeepStoredData(StackPlan plan, StackState state) =>
+    public StackPlan KeepStoredData(StackPlan plan, NamespaceObjectsDto state) =>
         plan with { Secrets = KeepData(plan.Secrets, state.Secrets), Configs = KeepData(plan.Configs, state.Configs) };
 
     private ImmutableArray<PlannedFile> KeepData(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> stored)

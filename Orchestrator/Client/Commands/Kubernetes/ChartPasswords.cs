@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
 
@@ -8,10 +7,11 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class ChartPasswords
 {
     /// <summary>One warning for each replaced secret of a chart that a service with persistent data uses.</summary>
-    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan ns, StackChanges changes) =>
-        from change in changes.Secrets
-        where change.Kind == FileChangeKind.Replace && IsFromChart(change.Desired!.Labels!)
+    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan ns, NamespacePlanDto plan) =>
+        from change in plan.Changes
+        where change is { Kind: StackChangeDto.Secret, Action: StackChangeDto.Rotate }
         join file in ns.Stack.Secrets on change.Name equals file.Name
+        where IsFromChart(file.Request!.Labels!)
         let user = ns.Stack.Services.FirstOrDefault(
             service => HasData(service.Spec) && service.Spec.SecretNames().Contains(file.Name))
         where user is not null

@@ -15,7 +15,7 @@ internal static class DeleteCommand
         [
             .. KubectlFlags.Create(),
             Flag.Switch(KubectlFlags.IgnoreMissing, "Do not fail if an object does not exist"),
-            .. StackImages.Flags(defaultValue: ImageFlags.Changed),
+            .. StackDocument.ImageOptions(defaultValue: ImageFlags.Changed),
         ],
     };
 
@@ -28,16 +28,19 @@ internal static class DeleteCommand
             throw CliException.Usage(
                 "specify the objects either by kind and name, or with -f", null, "See: swarmnet delete --help");
         var manifests = hasFiles ? KubectlFlags.ReadManifests(cli) : [];
-        var targets = await TargetNamespaces.ReadAsync(cli, ct);
-        var deletions = new List<NamespaceDeletion>();
-        foreach (var inFiles in KubectlFlags.ByNamespace(cli, targets.Current, manifests))
-            deletions.Add(new(cli, targets, inFiles.Key, [.. inFiles.Select(KubeName.Of).Distinct()]));
-        foreach (var named in names.GroupBy(name => name.Kind == KubeKind.Namespace ? name.Name : targets.Current))
-            deletions.Add(new(cli, targets, named.Key, [.. named]));
-        var plans = new List<AppliedNamespace>();
-        foreach (var deletion in deletions.Where(deletion => deletion.NamespaceExists))
-            plans.Add(await deletion.PlanAsync(ct));
-        await AppliedNamespace.DeployAsync(plans, isDryRun, ct);
+        var deletions = await DeployRetrier.WithFreshPlanAsync(async () =>
+        {
+            var targets = await TargetNamespaces.ReadAsync(
+                cli, manifests, ct, names.Where(name => name.Kind == KubeKind.Namespace).Select(name => name.Name));
+            var all = new List<NamespaceDeletion>();
+            foreach (var inFiles in KubectlFlags.ByNamespace(cli, targets.Current, manifests))
+                all.Add(new(cli, targets, inFiles.Key, [.. inFiles.Select(KubeName.Of).Distinct()]));
+            foreach (var named in names.GroupBy(name => name.Kind == KubeKind.Namespace ? name.Name : targets.Current))
+                all.Add(new(cli, targets, named.Key, [.. named]));
+            var plans = all.Where(deletion => deletion.NamespaceExists).Select(deletion => deletion.Plan());
+            await AppliedNamespace.DeployAsync(targets, [.. plans], isDryRun, ct);
+            return all;
+        });
         var failures = new List<int>();
         foreach (var deletion in deletions)
             failures.AddRange(await deletion.FinishAsync(ct));

@@ -12,7 +12,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class ExistingObjects
 {
     /// <param name="stack">the stack being deployed; its objects are omitted, as its manifests define them</param>
-    public static ImmutableArray<ExistingObject> In(string ns, StackState state, string stack)
+    public static ImmutableArray<ExistingObject> In(string ns, NamespaceObjectsDto state, string stack)
     {
         // The manifests that "swarmnet apply" has stored form a stack of their own. Their Origin is "Kind/name".
         var manifests = stack == StackNames.Applied ? [] : StoredObject.In(state).ToDictionary(obj => obj.Origin);

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Syntax;
 

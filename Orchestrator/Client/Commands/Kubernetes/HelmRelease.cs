@@ -13,22 +13,25 @@ internal sealed class HelmRelease
     private readonly ChartHooks _hooks;
     private readonly Dictionary<string, ServiceDto> _deployed;
     private readonly StackPlan _basePlan; // its hook jobs are not yet selected and ordered
+    private readonly NamespaceObjectsDto _stored;
     private readonly string _digest;
     private readonly ReleaseKind _kind;
 
-    public HelmRelease(NamespacePlan ns, StackState state)
+    public HelmRelease(NamespacePlan ns, NamespaceObjectsDto state)
     {
         var stack = ns.Stack with { IsFromManifests = true };
-        _hooks = new ChartHooks(ns);
+        (_hooks, _stored) = (new ChartHooks(ns), state);
         _deployed = state.Services.Where(service => StackNames.Of(service) == stack.Name)
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
-        _digest = ManifestDigest.Of(stack); // now, because the caller later pins the images in these specs
+        _digest = ManifestDigest.Of(stack);
         _kind = KindOf(stack);
         // Secrets and configs that are hooks keep their stored data, because a chart generates a password only once.
         _basePlan = _kind == ReleaseKind.FirstInstall ? stack : _hooks.KeepStoredData(stack, state);
     }
 
     private enum ReleaseKind { FirstInstall, RepeatedInstall, Upgrade }
+
+    public bool MayNeedUpgrade => HasHookJobs && RepeatsLastRelease();
 
     private bool HasHookJobs => _basePlan.Services.Any(_hooks.IsHookJob);
 
@@ -42,9 +45,9 @@ internal sealed class HelmRelease
     /// <summary>Whether <see cref="Plan"/> would skip hooks that must run. The digest covers neither a secret's value
     /// nor the image behind a tag, so after such a change the manifests look deployed already. The caller must then use
     /// <see cref="PlanUpgrade"/>, and rerun the hooks.</summary>
-    /// <param name="changes">the changes of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackChanges changes) =>
-        HasHookJobs && RepeatsLastRelease() && ManifestDigest.MissesAnyOf(changes);
+    /// <param name="changes">the preview of <see cref="Plan"/></param>
+    public bool NeedsUpgrade(NamespacePlanDto changes) =>
+        MayNeedUpgrade && ManifestDigest.MissesAnyOf(changes, _basePlan, _stored);
 
     public StackPlan PlanUpgrade(bool rerunsHooks) =>
         _basePlan with { Services = [.. OrderOf(HelmHook.Upgrade, releaseId: _digest, rerunsHooks).Services()] };

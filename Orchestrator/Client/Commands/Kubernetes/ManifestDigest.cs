@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
@@ -19,23 +18,25 @@ internal static class ManifestDigest
     }
 
     /// <summary>Whether any change is of a kind that leaves the digest as it is.</summary>
-    public static bool MissesAnyOf(StackChanges changes) =>
-        changes.Secrets.Concat(changes.Configs).Any(change => change.Kind == FileChangeKind.Replace) // new data
-        || changes.Names.Any(change => change is { Current: not null, IsChange: true }) // Kubernetes Services
-        || changes.Services.Any(TagHasNewDigest) || UsesOutdatedSecretOrConfig(changes);
-
-    /// <summary>Detects an earlier deployment that rotated a secret or config, but did not update its users.</summary>
-    private static bool UsesOutdatedSecretOrConfig(StackChanges changes)
+    /// <param name="stored">the objects that the plan was compared with</param>
+    public static bool MissesAnyOf(NamespacePlanDto plan, StackPlan desired, NamespaceObjectsDto stored)
     {
-        var currentIds = changes.Secrets.Concat(changes.Configs).Select(file => file.Current?.Id).ToHashSet();
-        return changes.Services.SelectMany(change => SpecContainers.Containers(change.Current?.Spec.TaskTemplate))
-            .SelectMany(container => (container.Secrets ?? []).Select(secret => secret.SecretId)
-                .Concat((container.Configs ?? []).Select(config => config.ConfigId)))
-            .Any(id => !currentIds.Contains(id));
+        var names = desired.Secrets.Concat(desired.Configs).Select(file => file.Name).ToHashSet();
+        var currentIds = stored.Secrets.Concat(stored.Configs).Where(file => names.Contains(file.Spec.Name!))
+            .Select(file => file.Id).ToHashSet<string?>();
+        return plan.Changes.Any(change =>
+            change is { Action: StackChangeDto.Rotate } or { Kind: StackChangeDto.ServiceName, Action: StackChangeDto.Update }
+            || (stored.Services.FirstOrDefault(service => service.Id == change.Id)?.Spec.TaskTemplate is { } task
+                && (TagHasNewDigest(task, change.Images!) || UsesOutdatedSecretOrConfig(task, currentIds))));
     }
 
-    private static bool TagHasNewDigest(ServiceChange change) => change.Current is { } current
-        && current.Spec.TaskTemplate.Containers().Zip(change.Desired.TaskTemplate.Containers()).Any(pair =>
-            pair.First.Image?.Split('@') is [_, var oldDigest] && pair.Second.Image?.Split('@') is [_, var newDigest]
+    /// <summary>Detects an earlier deployment that rotated a secret or config, but did not update its users.</summary>
+    private static bool UsesOutdatedSecretOrConfig(TaskSpecDto task, HashSet<string?> currentIds) => task.Containers()
+        .SelectMany(container => (container.Secrets ?? []).Select(secret => secret.SecretId)
+            .Concat((container.Configs ?? []).Select(config => config.ConfigId)))
+        .Any(id => !currentIds.Contains(id));
+
+    private static bool TagHasNewDigest(TaskSpecDto task, IEnumerable<string> images) => task.Containers().Zip(images)
+        .Any(pair => pair.First.Image?.Split('@') is [_, var oldDigest] && pair.Second.Split('@') is [_, var newDigest]
             && oldDigest != newDigest);
 }

@@ -14,7 +14,7 @@ internal sealed class NamespaceDeletion(Invocation cli, TargetNamespaces targets
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
-    private StackState _state = new();
+    private NamespaceObjectsDto _state = new();
     private List<KubeName> _found = [];
 
     public bool NamespaceExists { get; } = targets.Exists(ns);
@@ -26,9 +26,9 @@ internal sealed class NamespaceDeletion(Invocation cli, TargetNamespaces targets
     /// <summary>With -f, only applied objects are deleted: manifests do not say which stack they became.</summary>
     private bool OnlyApplied => cli.Has(KubectlFlags.Files);
 
-    public async Task<AppliedNamespace> PlanAsync(CancellationToken ct)
+    public AppliedNamespace Plan()
     {
-        _state = await targets.ReadStateAsync(ns, isDefined: false, ct); // no manifest creates the namespace
+        _state = targets.ObjectsIn(ns, isDefined: false); // no manifest creates the namespace
         var origins = AppliedNamespace.OriginsIn(_state);
         var applied = requested.FindAll(name => origins.Contains(name.Origin));
         // Other objects need their swarmnet name, such as shop_web. Several stacks may have the name web in their
@@ -36,11 +36,10 @@ internal sealed class NamespaceDeletion(Invocation cli, TargetNamespaces targets
         var others = OnlyApplied ? [] : requested.Except(applied).ToList();
         var workloads = _state.Services.Select(service => new KubeWorkload(service))
             .Where(workload => others.Contains(workload.Name)).ToList();
-        var kubeServices = _state.Names.Where(kubeService => others.Contains(NameOf(kubeService))).ToList();
+        var kubeServices = _state.ServiceNames.Where(kubeService => others.Contains(NameOf(kubeService))).ToList();
         _found = [.. applied, .. workloads.Select(workload => workload.Name), .. kubeServices.Select(NameOf)];
         _found.AddRange(requested.Where(name => name.Kind == KubeKind.Namespace));
-        var plan = await AppliedNamespace.PreviewDeleteAsync(
-            targets, ns, _state, [.. applied.Select(name => name.Origin)], ct);
+        var plan = AppliedNamespace.ForDelete(targets, ns, _state, [.. applied.Select(name => name.Origin)]);
         plan.AlsoRemove(workloads.Select(workload => workload.Service), kubeServices);
         return plan;
 

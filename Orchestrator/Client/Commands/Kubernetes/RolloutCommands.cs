@@ -2,7 +2,6 @@ using System.CommandLine;
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Specs;

@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;

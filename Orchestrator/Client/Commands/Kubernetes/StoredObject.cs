@@ -3,6 +3,7 @@ using System.Text;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
@@ -16,7 +17,7 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
     /// <summary>The pseudo file name of the object in errors and warnings.</summary>
     public ComposeFile Source => new($"applied:{Origin}", $"applied {Origin}", "");
 
-    public static IReadOnlyList<StoredObject> In(StackState state) =>
+    public static IReadOnlyList<StoredObject> In(NamespaceObjectsDto state) =>
     [
         .. from config in state.Configs
         let origin = config.Spec.Labels?.GetValueOrDefault(AppliedLabels.Origin)

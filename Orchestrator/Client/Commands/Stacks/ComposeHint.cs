@@ -1,4 +1,5 @@
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Model;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -20,11 +21,11 @@ internal sealed class ComposeHint
         [.. warnings.Where(warning => warning.Difference is null || !Add(warning.Difference))];
 
     /// <returns>the other warnings</returns>
-    public List<string> Take(string service, DeploymentResultDto result)
+    public List<string> Take(StackChangeDto change)
     {
-        var taken = (result.Differences ?? [])
-            .Where(difference => Describe(service, difference) is { } text && Add(text));
-        return [.. (result.Warnings ?? []).Except([.. taken.Select(difference => difference.Warning)])];
+        var taken = (change.Differences ?? [])
+            .Where(difference => Describe(change.Name, difference) is { } text && Add(text));
+        return [.. (change.Warnings ?? []).Except([.. taken.Select(difference => difference.Warning)])];
     }
 
     public void Observe(ServiceDto service, TaskDto task)
@@ -36,10 +37,10 @@ internal sealed class ComposeHint
     }
 
     /// <summary>Names the new services that have turned out to be setup steps.</summary>
-    public void ReportFinished(Invocation cli, StackChanges changes)
+    public void ReportFinished(Invocation cli, IEnumerable<DesiredServiceDto> created)
     {
-        foreach (var step in changes.Services.Where(item => item.MayFinish))
-            if (_isFinishedByName.GetValueOrDefault(step.Name))
+        foreach (var step in created.Select(service => service.Spec))
+            if (_isFinishedByName.GetValueOrDefault(step.Name!))
                 cli.Error.WriteLine(
                     $"Service {step.Name} has exited with 0, and is finished. To restart it, add restart: always.");
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Specs;

@@ -1,54 +1,76 @@
-using System.Diagnostics;
-using System.Text.Json;
-using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Transport;
+using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 internal static class DeploymentClient
 {
-    /// <summary>With this parameter, an update resumes a paused rollout and never promotes a canary.</summary>
-    public const string DeployParameter = "deploy";
+    /// <summary>Above the manager's own limit, which allows for slow registries and admission plugins.</summary>
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(6);
 
-    public static byte[] ToJson(ContainerSpecDto container) =>
-        JsonSerializer.SerializeToUtf8Bytes(container, WireJson.Default.ContainerSpecDto);
+    private static readonly TimeSpan TimeoutPerObject = TimeSpan.FromSeconds(10);
 
-    /// <summary>The Raft index for a deployment's conflict check. Call this before reading the stack.</summary>
-    /// <returns>the <see cref="DeploymentDto.Basis"/></returns>
-    public static async Task<ulong> GetDeploymentBaseIndexAsync(this ApiClient api, CancellationToken ct) =>
-        (await api.GetFeaturesAsync(ct)).Index;
-
-    /// <param name="isSubmission">true stores it for the leader to execute; false only validates it</param>
-    /// <returns>null if the deployment exceeds <paramref name="maxBytes"/></returns>
-    public static async Task<DeploymentPlanDto?> PostDeploymentAsync(
-        this ApiClient api, DeploymentDto deployment, bool isSubmission, int maxBytes, CancellationToken ct)
+    /// <summary>A client for requests that take longer with each object that they contain.</summary>
+    public static ApiClient For(Invocation cli, int objects)
     {
-        var body = ApiBody.Of(deployment, DeploymentJson.Wire.DeploymentDto);
-        var path = isSubmission ? "/swarmnet/v1/deployments" : "/swarmnet/v1/deployments/plan";
-        return body.Json.Length > maxBytes
-            ? null
-            : await api.PostAsync(path, body, DeploymentJson.Wire.DeploymentPlanDto, ct);
+        var timeout = cli.Api.Timeout + (TimeoutPerObject * objects);
+        return new(cli.Address, cli.Context.Clock) { Timeout = timeout < MaxTimeout ? timeout : MaxTimeout };
     }
 
-    public static Task<ServiceUpdateResponseDto> DeployServiceAsync(
-        this ApiClient api, ServiceDto service, string? registryAuth, CancellationToken ct) => api.PostAsync(
-        ApiQuery.With(
-            ApiQuery.Path("services", service.Id, "/update"), ApiQuery.Version(service.Version.Index),
-            (DeployParameter, "true")),
-        ApiBody.Of(service.Spec, WireJson.Default.ServiceSpecDto) with { RegistryAuth = registryAuth },
-        WireJson.Default.ServiceUpdateResponseDto, ct);
-
-    public static JsonElement? ToJson(object? body) => body switch
+    /// <param name="cli">in an existing namespace, in which the caller may deploy</param>
+    /// <param name="isSubmission">false changes nothing</param>
+    public static async Task<StackPlanDto> SendAsync(
+        Invocation cli, string stack, DesiredStackDto document, bool isSubmission, CancellationToken ct)
     {
-        null => null,
-        ServiceSpecDto spec => JsonSerializer.SerializeToElement(spec, WireJson.Default.ServiceSpecDto),
-        TaskFileSpecDto file => JsonSerializer.SerializeToElement(file, WireJson.Default.TaskFileSpecDto),
-        NetworkCreateDto network => JsonSerializer.SerializeToElement(network, WireJson.Default.NetworkCreateDto),
-        ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, ServiceNameJson.Wire.ServiceNameSpecDto),
-        NamespaceDto ns => JsonSerializer.SerializeToElement(ns, AccessJson.Wire.NamespaceDto),
-        PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, PathJson.Wire.PathBindRequestDto),
-        PathTableDto table => JsonSerializer.SerializeToElement(table, PathJson.Wire.PathTableDto),
-        BackupPolicyDto policy => JsonSerializer.SerializeToElement(policy, VolumeBackupJson.Wire.BackupPolicyDto),
-        _ => throw new UnreachableException(),
-    };
+        using var api = For(cli, document.Namespaces.Sum(ns => ns.Services.Count + ns.Secrets.Count + ns.Configs.Count));
+        var body = ApiBody.Of(document, DeploymentJson.Wire.DesiredStackDto);
+        if (body.Json.Length > DesiredStackDto.MaxBytes)
+            throw CliException.Usage(
+                $"the stack exceeds {DesiredStackDto.MaxBytes >> 20} MiB of JSON, so nothing was sent", null, "Split it.");
+        var path = ApiQuery.Path("swarmnet/v1/stacks", stack, isSubmission ? "/deploy" : "/plan");
+        try
+        {
+            return await RequireRouteAsync(api.PostAsync(path, body, DeploymentJson.Wire.StackPlanDto, ct));
+        }
+        catch (CliException e) when (e.Causes is { } causes)
+        {
+            // A suggested command needs the flag for its own namespace.
+            IEnumerable<string> Texts(Func<ErrorCauseDto, string?> textOf) => causes.Where(one => textOf(one) is not null)
+                .Select(one => StackDeployment.In(cli, document, one.Namespace).Hints.Apply(textOf(one)!));
+            var fixes = Texts(cause => cause.Fix).Distinct().Append(e.Fix).OfType<string>();
+            // An object that only an administrator can apply has the exit code of an invalid one.
+            var exitCode = e.Code == ErrorCodes.Forbidden && causes[0].Fix is not null ? ExitCode.Failed : e.ExitCode;
+            throw new CliException(exitCode, e.Message, string.Join('\n', Texts(one => one.Message)), string.Join('\n', fixes))
+            {
+                Code = e.Code,
+            };
+        }
+    }
+
+    public static Task<ProjectStateDto> GetProjectStateAsync(this ApiClient api, string stack, CancellationToken ct) =>
+        RequireRouteAsync(
+            api.GetAsync(ApiQuery.Path("swarmnet/v1/stacks", stack, "/project"), () => DeploymentJson.Wire.ProjectStateDto, ct));
+
+    /// <param name="namespaces">an empty name stands for the namespace of the request</param>
+    public static Task<ManifestStateDto> GetManifestStateAsync(
+        this ApiClient api, IEnumerable<string> namespaces, CancellationToken ct) => RequireRouteAsync(api.GetAsync(
+        $"/swarmnet/v1/manifest-state?{string.Join('&', namespaces.Select(name => $"namespace={Uri.EscapeDataString(name)}"))}",
+        () => DeploymentJson.Wire.ManifestStateDto, ct));
+
+    public static Task<DeploymentPlanDto> ValidateBatchAsync(this ApiClient api, DeploymentDto batch, CancellationToken ct) =>
+        api.PostAsync(
+            "/swarmnet/v1/deployments/plan", ApiBody.Of(batch, DeploymentJson.Wire.DeploymentDto),
+            DeploymentJson.Wire.DeploymentPlanDto, ct);
+
+    private static async Task<T> RequireRouteAsync<T>(Task<T> request)
+    {
+        try
+        {
+            return await request;
+        }
+        catch (CliException e) when (DockerMessages.IsUnknownRoute(e))
+        {
+            throw UpgradeErrors.PreviousCluster("cannot plan a deployment");
+        }
+    }
 }

@@ -1,113 +1,54 @@
-using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Kubernetes;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Deploys a stack from Kubernetes manifests, which may span several namespaces.</summary>
-internal sealed class ManifestStack
+internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeployment deployment)
 {
-    private readonly Invocation _cli;
-    private readonly string _stack;
-    private readonly ImmutableArray<Manifest> _manifests;
-    private readonly bool _prunes;
-    private readonly string? _folder; // of the first file; null for standard input
-
-    public ManifestStack(Invocation cli, InputFiles files, bool prunes)
+    public async Task<int> RunAsync(CancellationToken ct)
     {
-        (_cli, _prunes) = (cli, prunes);
-        _stack = StackNames.Check(cli.Arguments[0]);
-        _manifests = ManifestFiles.Read(cli, files);
+        foreach (var flag in (string[])[StackBuild.FlagName, ComposeFiles.Profiles])
+            if (cli.IsGiven(flag))
+                throw CliException.Usage($"{flag} applies only to Compose files, not to manifests");
+        if (deployment.Stack == StackNames.Applied)
+            throw CliException.Usage(
+                $"the stack name {StackNames.Applied} is reserved for swarmnet apply: choose another name");
+        var manifests = ManifestFiles.Read(cli, files);
         var first = files.FullPath(files.Named[0]);
-        if (!files.IsStandardInput(first))
-            _folder = cli.Context.ListFolder(first) is null ? Path.GetDirectoryName(first) : first;
-        if (_stack == StackNames.Applied)
-            throw CliException.Usage($"the stack name {_stack} is reserved for swarmnet apply: choose another name");
-        if (cli.Has(ComposeFiles.Profiles))
-            throw CliException.Usage($"{ComposeFiles.Profiles} applies only to Compose files, not to manifests");
+        var folder = cli.Context.ListFolder(first) is null ? Path.GetDirectoryName(first) : first;
+        var commit = ProjectCommit.ReadAsync(cli.Context, deployment.IsDryRun || files.IsStandardInput(first) ? null : folder, ct);
+        var (document, plan) = await DeployRetrier.WithFreshPlanAsync(() => SendAsync(manifests, commit, ct));
+        return await deployment.FinishAsync(document, plan, ct);
     }
 
-    public async Task<int> DiffAsync(CancellationToken ct)
+    private async Task<(DesiredStackDto, StackPlanDto)> SendAsync(
+        ImmutableArray<Manifest> manifests, Task<GitCommitDto?> commit, CancellationToken ct)
     {
-        var (targets, namespaces) = await PlanAsync(ct);
-        var showsValues = _cli.IsOn(SpecChanges.ShowValues);
-        await new StackDeployment(namespaces, _cli.Out) { BaseIndex = null, ShowsValues = showsValues }
-            .ValidateAsync(isPreview: true, ct);
-        if (namespaces.All(ns => ns.IsEmpty))
+        var (targets, stack) = (await TargetNamespaces.ReadAsync(cli, manifests, ct), deployment.Stack);
+        var namespaces = ManifestFiles.Plan(
+            cli, stack, targets.Current, manifests,
+            [.. targets.Existing.SelectMany(ns => ExistingObjects.In(ns.Name, ns, stack))], targets.Gateway).Namespaces;
+        var releases = namespaces.Select(ns => new HelmRelease(ns, targets.ObjectsIn(ns.Namespace, ns.IsDefined))).ToList();
+        var plans = releases.ConvertAll(release => release.Plan());
+        var (sender, document) = (targets.Sender(namespaces.Select(ns => ns.Namespace)), await DocumentAsync());
+        if (releases.Exists(release => release.MayNeedUpgrade))
         {
-            StackDiff.Write(_cli, new() { OneShots = [.. namespaces.SelectMany(ns => ns.Changes.OneShots)] });
-            return ExitCode.Ok;
+            var preview = await deployment.PreviewAsync(sender, document, ct);
+            plans = [.. releases.Select((release, index) =>
+                release.NeedsUpgrade(preview.Namespaces[index]) ? release.PlanUpgrade(rerunsHooks: true) : plans[index])];
+            document = await DocumentAsync();
         }
-        foreach (var ns in namespaces.Where(ns => !ns.IsEmpty))
-        {
-            if (ns.IsNew)
-                _cli.Out.WriteLine($"+ namespace {ns.Name}");
-            else if (ns.Quota is not null)
-                _cli.Out.WriteLine($"~ namespace {ns.Name}: quota changed");
-            else if (namespaces.Count > 1 || ns.Name != targets.Current)
-                _cli.Out.WriteLine($"Namespace {ns.Name}:");
-            if (!ns.Changes.IsEmpty)
-                StackDiff.Write(_cli, ns.Changes);
-        }
-        return ExitCode.Changes;
-    }
+        var plan = await deployment.SendAsync(sender, document, ct);
+        foreach (var (ns, changes) in namespaces.Zip(plan.Namespaces))
+            ComposeFiles.Warn(targets.In(ns.Namespace), ChartPasswords.Warnings(ns, changes));
+        return (document, plan);
 
-    public async Task<int> DeployAsync(DeployRetrier retrier, CancellationToken ct)
-    {
-        var (targets, namespaces, deployment) = await DeployRetrier.WithFreshPlanAsync(async () =>
+        async Task<DesiredStackDto> DocumentAsync() => await targets.DocumentAsync(
+            [.. namespaces.Zip(plans, (ns, one) => StackDocument.Of(one) with { Name = ns.Namespace, Create = ns.IsDefined, Quota = ns.Quota })],
+            ct) with
         {
-            var baseIndex = await _cli.Api.GetDeploymentBaseIndexAsync(ct); // Raft index for optimistic concurrency
-            var (plannedTargets, plannedNamespaces) = await PlanAsync(ct);
-            var attempt = new StackDeployment(plannedNamespaces, _cli.Out)
-            {
-                BaseIndex = baseIndex, Commit = ProjectCommit.ReadAsync(_cli.Context, _folder, ct),
-            };
-            await attempt.ValidateAsync(isPreview: false, ct);
-            await attempt.SendAsync(retrier, waits: !_cli.IsOn("--detach"), ct);
-            return (plannedTargets, plannedNamespaces, attempt);
-        });
-        if (namespaces.All(ns => ns.IsEmpty))
-            StackDeploy.ReportNoChanges(_cli, namespaces.Select(ns => ns.Changes));
-        await _cli.Out.FlushAsync(ct);
-        foreach (var ns in namespaces.Where(ns => !ns.Changes.Services.IsEmpty && ns.Name != targets.Current))
-            _cli.Error.WriteLine(targets.In(ns.Name).Hints.Apply( // adds the global flags to the suggested command
-                $"The stack has services in namespace {ns.Name}. Add -n {ns.Name} to commands for them: "
-                + $"swarmnet stack ps {_stack}"));
-        return await WaitAsync(targets, namespaces, deployment, retrier, ct);
-    }
-
-    private async Task<int> WaitAsync(
-        TargetNamespaces targets, IReadOnlyList<NamespaceDeploy> namespaces, StackDeployment deployment,
-        DeployRetrier retrier, CancellationToken ct)
-    {
-        var deployed = namespaces.Where(ns => !ns.Changes.Services.IsEmpty || deployment.RevisionIn(ns) is not null);
-        var (start, areComplete) = (_cli.Context.Clock.GetTimestamp(), true);
-        foreach (var ns in deployed)
-        {
-            // The namespaces converge at the same time, and share the timeout.
-            var elapsed = TimeSpan.FromSeconds((long)_cli.Context.Clock.GetElapsedTime(start).TotalSeconds);
-            var timeLeft = retrier.TimeLeft < elapsed ? TimeSpan.Zero : retrier.TimeLeft - elapsed;
-            var namespaceCli = targets.In(ns.Name);
-            try
-            {
-                var (exitCode, isComplete) =
-                    await StackDeploy.WaitAsync(namespaceCli, ns.Changes, deployment.RevisionIn(ns), timeLeft, ct);
-                if (exitCode != ExitCode.Ok)
-                    return exitCode;
-                areComplete &= isComplete;
-            }
-            catch (CliException e)
-            {
-                throw namespaceCli.Hints.Apply(e); // adds the namespace flag to the commands that the error suggests
-            }
-        }
-        if (areComplete)
-            await deployment.FinishAsync(ct);
-        return ExitCode.Ok;
-    }
-
-    private async Task<(TargetNamespaces, IReadOnlyList<NamespaceDeploy>)> PlanAsync(CancellationToken ct)
-    {
-        var targets = await TargetNamespaces.ReadAsync(_cli, ct);
-        return (targets, await ManifestDiff.CreateAsync(targets, _stack, _manifests, _prunes, ct));
+            Only = StackDocument.NamedServices(cli, plans), Commit = await commit,
+        };
     }
 }

@@ -22,15 +22,11 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
     private readonly ConcurrentQueue<LocalExport> _exports = new();
     private readonly LocalBuilds _localBuilds = new(cli);
 
-    /// <summary>The built images, as the specs name them.</summary>
-    public IReadOnlyList<string> Names =>
-        [.. _built.Select(pair => $"{pair.Key}@{pair.Value.Digest}").Order(StringComparer.Ordinal)];
+    /// <inheritdoc cref="DesiredStackDto.BuiltImages"/>
+    public Dictionary<string, IReadOnlyList<string>> Volumes => _built.ToDictionary(
+        pair => $"{pair.Key}@{pair.Value.Digest}", IReadOnlyList<string> (pair) => pair.Value.Volumes);
 
-    /// <returns>the <c>VOLUME</c> paths of a built image; null for any other image</returns>
-    public IReadOnlyList<string>? VolumesOf(string image) =>
-        image.Split('@') is [var tag, var digest] && _built.TryGetValue(tag, out var built) && built.Digest == digest
-            ? built.Volumes
-            : null;
+    public bool HasPushes => !_unpushed.IsEmpty;
 
     /// <summary>Builds each image once, and writes the image references into the plan. Pushes nothing.</summary>
     public async Task PrepareAsync(StackPlan plan, CancellationToken ct)

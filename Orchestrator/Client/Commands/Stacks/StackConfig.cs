@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Stacks;

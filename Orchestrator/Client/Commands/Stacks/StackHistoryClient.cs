@@ -38,46 +38,12 @@ internal static class StackHistoryClient
     public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
         api.DeleteAsync(PathOf(stack, "/revisions"), ct);
 
-    /// <param name="rollbackTo">0 for a deployment</param>
-    /// <param name="others">the other namespaces of the deployment</param>
-    public static Task BeginStackRevisionAsync(
-        this ApiClient api, string stack, ulong rollbackTo, IEnumerable<string> others,
-        (string? Login, GitCommitDto? Commit) origin, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With(
-                PathOf(stack, "/begin"), ("rollback", Text(rollbackTo)), ("others", string.Join(',', others)),
-                ("login", origin.Login), ("commit", origin.Commit?.Id), ("subject", origin.Commit?.Subject),
-                ("dirty", origin.Commit?.Dirty == true ? "1" : null)),
-            body: null, ct);
-
-    public static Task FinishStackRevisionAsync(
-        this ApiClient api, string stack, ulong rollbackTo, CancellationToken ct) =>
-        api.PostAsync(ApiQuery.With(PathOf(stack, "/finish"), ("rollback", Text(rollbackTo))), body: null, ct);
-
     /// <param name="revision">null: the managers choose it</param>
     public static Task<StackRollbackDto> PlanStackRollbackAsync(
         this ApiClient api, string stack, ulong? revision, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(PathOf(stack, "/plan-rollback"), ("to", Text(revision))), body: null,
             StackHistoryJson.Wire.StackRollbackDto, ct);
-
-    public static Task<ServiceUpdateResponseDto> RestoreStackObjectAsync(
-        this ApiClient api, string stack, ulong revision, StackChangeDto change, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With(
-                PathOf(stack, "/restore"), ("to", Text(revision)), ("kind", change.Kind), ("name", change.Name)),
-            body: null, WireJson.Default.ServiceUpdateResponseDto, ct);
-
-    /// <summary>Removes a secret or config, but keeps the versions that its stack's history needs.</summary>
-    public static Task PruneFileAsync(this ApiClient api, ArgumentKind kind, string id, CancellationToken ct) =>
-        api.DeleteAsync(ApiQuery.With(ApiQuery.Path($"{kind.Name}s", id), ("retain", "1")), ct);
-
-    public static Task<IgnoredHostAccessDto> GetIgnoredHostAccessAsync(
-        this ApiClient api, string service, string requested, CancellationToken ct) =>
-        api.GetAsync(
-            ApiQuery.With(
-                ApiQuery.Path("swarmnet/v1/services", service, "/ignored-host-access"), ("requested", requested)),
-            () => StackHistoryJson.Wire.IgnoredHostAccessDto, ct);
 
     public static JsonNode? ToJson(IReadOnlyList<StackRevisionDto> value) =>
         JsonSerializer.SerializeToNode(value, StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);

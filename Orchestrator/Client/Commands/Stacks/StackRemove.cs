@@ -5,7 +5,6 @@ using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Transport;
@@ -61,7 +60,14 @@ internal static class StackRemove
             throw new CliException(
                 failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
                 string.Join('\n', failures.Select(failure => failure.Message)));
-        await StackRecording.RemoveAsync(cli, stack, ct);
+        try
+        {
+            await cli.Api.RemoveStackRevisionsAsync(stack, ct);
+        }
+        catch (CliException e) when (e.Status is >= 400 and < 500)
+        {
+            cli.Error.WriteLine($"Warning: the history of stack {stack} was not updated: {e.Message}");
+        }
         if (items.Any(item => StackNames.OriginOf(item.Labels) is not null))
             await NamespaceNetworks.RemoveUnusedAsync(cli, cli.Out, ct);
         if (items.Count > 0 && waits)
@@ -79,7 +85,7 @@ internal static class StackRemove
         var networks = await cli.Api.ListNetworksAsync(filter, ct);
         var names = await cli.Api.ListVisibleServiceNamesAsync(filter, ct);
         var policies = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
-        cli.Warn([.. policies.Select(BackupConflicts.RemovalWarning)]);
+        cli.Warn([.. policies.Select(policy => policy.Advice().Removed())]);
         return
         [
             .. policies.Select(obj => new StackItem(
@@ -100,22 +106,21 @@ internal static class StackRemove
 
     /// <summary>Fails before any removal if the managers must keep one service, as during a restore.</summary>
     private static async Task ValidateAsync(
-        Invocation cli, string stack, IEnumerable<ServiceDto> services, CancellationToken ct)
+        Invocation cli, string stack, IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
-        var requests = services.Select(service =>
-            new StackRequest(cli, "remove service", service.Id, token => cli.Api.RemoveServiceAsync(service.Id, token))
-            {
-                Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
-                Tolerates = error => error.Code != ErrorCodes.InUse,
-            });
-        try
+        var requests = services.Select(service => new DeploymentRequestDto
         {
-            await DeploymentBatch.PostAsync([.. requests], new(), $"stack {stack}", isSubmission: false, ct);
-        }
-        catch (CliException e) when (e.Code == ErrorCodes.Forbidden)
-        {
-            // The caller may remove no service, and gets the error of each removal instead.
-        }
+            Action = "remove service", Name = service.Id, Phase = DeploymentPhases.Prune, Optional = true,
+        });
+        // A caller who may remove no service gets the error of each removal instead.
+        var plan = services.Count == 0 ? null : await OptionalCall.TryAsync(
+            () => cli.Api.ValidateBatchAsync(new() { Requests = [.. requests] }, ct), e => e.Status == 403);
+        var errors = services.Zip(plan?.Results ?? []).Where(pair => pair.Second.Error?.Code == ErrorCodes.InUse)
+            .Select(pair => $"removing service {pair.First.Spec.Name}: {pair.Second.Error!.Message}").ToList();
+        if (errors.Count > 0)
+            throw new CliException(
+                ExitCode.Conflict, $"{DecisionText.Count(errors.Count, "error")} in stack {stack}, so nothing was sent",
+                string.Join('\n', errors));
     }
 
     private static IOrderedEnumerable<StackItem> Sorted(IEnumerable<StackItem> items) =>

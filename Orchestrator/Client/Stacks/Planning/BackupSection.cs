@@ -1,5 +1,6 @@
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 

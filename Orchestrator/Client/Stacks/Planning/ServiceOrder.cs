@@ -14,7 +14,7 @@ internal sealed class ServiceOrder(Section service, Stack stack)
 
     /// <summary>With Compose's semantics, all volumes have names, so the service mounts them itself. It then keeps
     /// running when its source is replaced.</summary>
-    public ImmutableArray<VolumeSource> InheritedVolumes => stack.IsCompose ? [.. Sources()] : [];
+    public ImmutableArray<VolumeSourceDto> InheritedVolumes => stack.IsCompose ? [.. Sources()] : [];
 
     public IEnumerable<KeyValuePair<string, string>> Labels()
     {
@@ -116,7 +116,7 @@ internal sealed class ServiceOrder(Section service, Stack stack)
     private bool HasNoReplicas(string key) => stack.Services.Enabled.GetValueOrDefault(key) is { } other
         && (other.Child("deploy")?.Find("replicas") ?? other.Find("scale")) is YamlText { Text: "0" };
 
-    private IEnumerable<VolumeSource> Sources()
+    private IEnumerable<VolumeSourceDto> Sources()
     {
         foreach (var text in service.Texts(VolumesFrom))
         {
@@ -126,7 +126,7 @@ internal sealed class ServiceOrder(Section service, Stack stack)
             else if (stack.Services.ProblemOf(parts[0]) is { } problem)
                 service.Error(VolumesFrom, problem);
             else
-                yield return new(stack.Naming.HostNameOf(parts[0]), ReadOnly: parts is [_, "ro"]);
+                yield return new() { Service = stack.Naming.HostNameOf(parts[0]), ReadOnly = parts is [_, "ro"] };
         }
     }
 }

@@ -71,7 +71,7 @@ internal sealed class ServicePreStart(PlannedService owner, Section service, Sta
             },
             Mode = new() { Replicated = new() { Replicas = owner.Spec.Mode?.Replicated?.Replicas == 0 ? 0UL : 1 } },
         };
-        return new(key, spec, hook.Location) { VolumesFrom = [new(owner.Spec.Name!, ReadOnly: false)] };
+        return new(key, spec, hook.Location) { VolumesFrom = [new() { Service = owner.Spec.Name!, ReadOnly = false }] };
     }
 
     private ContainerSpecDto Container(Section hook, string key)

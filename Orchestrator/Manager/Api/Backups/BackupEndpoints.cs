@@ -65,9 +65,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var catalog = new BackupCatalog(manager.State);
-        var policies = catalog.Policies.Where(policy => !policy.IsCluster)
-            .Select(policy => BackupMapper.ToDto(policy, catalog, manager.Time.GetUtcNow()));
+        var policies = BackupMapper.PoliciesIn(manager.State, manager.Time.GetUtcNow());
         return Respond.JsonAsync(http, [.. policies], VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
     }
 

@@ -24,6 +24,13 @@ internal static class BackupMapper
             Status = [.. catalog.StatusOf(policy, now).Select(ToDto)],
         };
 
+    /// <summary>The policies of volumes, without the cluster's own.</summary>
+    public static List<BackupPolicyDto> PoliciesIn(StateSnapshot state, DateTimeOffset now)
+    {
+        var catalog = new BackupCatalog(state);
+        return [.. catalog.Policies.Where(policy => !policy.IsCluster).Select(policy => ToDto(policy, catalog, now))];
+    }
+
     public static BackupPolicyDto ToDto(RecordedBackupPolicy policy, string stack)
     {
         var isCluster = policy.Volume.Length == 0;

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
@@ -19,14 +20,14 @@ internal sealed class DeploymentCommit
 {
     private readonly ManagerContext _manager;
     private readonly string _stack;
-    private readonly List<string> _namespaces;
+    private List<string> _namespaces = [];
 
     /// <param name="namespaces">the namespaces of the stack's objects; the default one is the empty string</param>
     public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
     {
-        (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
+        (_manager, _stack) = (manager, stack);
         DryRun = new DryRunCluster(manager, isSubmission: true);
-        foreach (var ns in _namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first
+        foreach (var ns in namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first
             DryRun.Apply(StackHistorySync.Sync(DryRun.ContextIn(ns), stack));
     }
 
@@ -40,7 +41,7 @@ internal sealed class DeploymentCommit
 
     public Dictionary<string, ulong> Revisions { get; } = new(StringComparer.Ordinal); // the new numbers, by namespace
 
-    public List<string> Warnings { get; } = [];
+    public Dictionary<string, List<string>> Warnings { get; } = new(StringComparer.Ordinal); // by namespace
 
     public IReadOnlyList<ProjectFiles> Files { get; init; } = [];
 
@@ -51,13 +52,12 @@ internal sealed class DeploymentCommit
 
     /// <param name="order">the search that has staged the writes, in an order in which they succeed</param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
-    /// <param name="revision">the fields that the new revisions of all namespaces share</param>
     /// <returns>false after a conflict with a concurrent change</returns>
     public async Task<bool> TryStoreAsync(
-        WriteOrder order, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services,
-        StackRevision revision, CancellationToken ct)
+        WriteOrder order, IStackWrites desired, ILookup<string, string> services, CancellationToken ct)
     {
-        var removals = await DeferRemovalsAsync(order, writes, services);
+        _namespaces = [.. desired.StackNamespaces];
+        var (revision, removals) = (desired.Revision, await DeferRemovalsAsync(order, desired.Writes, services));
         foreach (var ns in _namespaces)
         {
             var before = DryRun.Start.In(ns);
@@ -70,7 +70,7 @@ internal sealed class DeploymentCommit
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
             DryRun.Apply(new CutoverPlanner(before, DryRun.State.In(ns), _stack).Plan([.. services[ns]]));
             DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
-            AddWarnings(before, DryRun.State.In(ns));
+            AddWarnings(Warnings[ns] = [], before, DryRun.State.In(ns));
             OneShotVerdicts.AddRange(oneShots.Verdicts);
             var deployment = (revision.Deployment ?? new()) with
             {
@@ -138,15 +138,15 @@ internal sealed class DeploymentCommit
                 ErrorCodes.OneShotRunning);
     }
 
-    private void AddWarnings(StateSnapshot before, StateSnapshot after)
+    private void AddWarnings(List<string> warnings, StateSnapshot before, StateSnapshot after)
     {
         var changed = new StackObjects(after, _stack).Services
             .Where(service => before.Service(service.Id)?.Revision != service.Revision).ToList();
-        Warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before))); // HTTP access rules
-        Warnings.AddRange(changed.SelectMany(service => MaintenanceWarnings.OfMovedRoutes(service, before)));
-        Warnings.AddRange(changed.Select(service => OneShotWaits.DescribeAwaited(after, service)).OfType<string>()
+        warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before))); // HTTP access rules
+        warnings.AddRange(changed.SelectMany(service => MaintenanceWarnings.OfMovedRoutes(service, before)));
+        warnings.AddRange(changed.Select(service => OneShotWaits.DescribeAwaited(after, service)).OfType<string>()
             .Distinct().Select(running => $"the update waits for {running}"));
-        Warnings.AddRange(ServiceGroups.UpdatedOneAtATime(before, after, changed).Select(names =>
+        warnings.AddRange(ServiceGroups.UpdatedOneAtATime(before, after, changed).Select(names =>
             $"services {string.Join(", ", names)} are updated one at a time, because they have the same image and "
             + "their own volumes. To update them together, add swarmnet.group: none to their deploy.labels"));
     }

@@ -2,9 +2,11 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
+/// <summary>Serves a batch of API requests, for clients that compare a stack with the cluster themselves.</summary>
 internal sealed class DeploymentEndpoints(ApiContext context)
 {
     private const int MaxRequests = 50_000;
@@ -13,12 +15,25 @@ internal sealed class DeploymentEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        // Each request of a batch is authorized separately, so a role that may send one may also send it in a batch.
-        var anyRequest = DeploymentRoutes.Actions.Values.Select(route => route.Permission).Distinct().ToList();
         routes.MapPost("/swarmnet/v1/deployments/plan", http => HandleAsync(http, isSubmission: false))
-            .OnlyReads().Requires(Verb.Plan, "service").OrAnyOf(anyRequest);
+            .OnlyReads().Requires(Verb.Plan, "service").OrAnyOf(DeploymentRoutes.Permissions);
         routes.MapPost("/swarmnet/v1/deployments", http => HandleAsync(http, isSubmission: true))
-            .Requires(Verb.Update, "service").OrAnyOf(anyRequest);
+            .Requires(Verb.Update, "service").OrAnyOf(DeploymentRoutes.Permissions);
+    }
+
+    public static async Task<T> WithDeadlineAsync<T>(
+        HttpContext http, ManagerContext manager, Func<CancellationToken, Task<T>> run)
+    {
+        using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
+        try
+        {
+            return await run(deadline.Token);
+        }
+        catch (OperationCanceledException) when (deadline.HasExpired)
+        {
+            throw ApiException.Unavailable($"the deployment was not validated within {MaxDuration.TotalMinutes:0} "
+                + "minutes: split it, or check the admission plugins with swarmnet plugin ls");
+        }
     }
 
     private async Task HandleAsync(HttpContext http, bool isSubmission)
@@ -26,17 +41,39 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
         Validate(deployment.Requests ?? []);
-        using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
-        try
+        var plan = await WithDeadlineAsync(http, manager, ct => RunAsync(manager, deployment, isSubmission, ct));
+        await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DeploymentPlanDto);
+    }
+
+    private async Task<DeploymentPlanDto> RunAsync(
+        ManagerContext manager, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
+    {
+        var stack = deployment.Stack ?? "";
+        if (isSubmission && stack.Length == 0)
+            throw ApiException.Bad("Stack: the name of the stack is required");
+        if (isSubmission)
+            manager.Audit?.Name = $"{stack} (stack)";
+        var batch = new RequestBatch(context, manager, deployment, ct);
+        var run = new DeploymentRun(manager, stack, batch.StackNamespaces)
         {
-            var plan = await new DeploymentWriter(context, manager, deployment).RunAsync(isSubmission, deadline.Token);
-            await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DeploymentPlanDto);
-        }
-        catch (OperationCanceledException) when (deadline.HasExpired)
+            IsSubmission = isSubmission,
+            Tags = new(context.Registries, manager.Time),
+            Files = OneShotMapper.FromDto(deployment.ProjectFiles),
+        };
+        var (_, outcome) = await run.RunAsync(dryRun => Task.FromResult(batch.RequireUpToDate(dryRun.Start)), ct);
+        if (outcome.Order is null && isSubmission)
+            manager.Audit?.Fail();
+        if (outcome.Order is null)
+            batch.AuditDenials(outcome);
+        await batch.CompleteAsync(outcome);
+        return new()
         {
-            throw ApiException.Unavailable($"the deployment was not validated within {MaxDuration.TotalMinutes:0} "
-                + "minutes: split it, or check the admission plugins with swarmnet plugin ls");
-        }
+            Order = outcome.Order ?? [],
+            Results = batch.ResultsOf(outcome),
+            Revisions = outcome.Commit?.Revisions.ToDictionary(ns => Namespaces.FromStored(ns.Key), ns => ns.Value),
+            Warnings = outcome.Commit?.Warnings.Values.SelectMany(list => list).ToList(),
+            OneShots = OneShotMapper.ToDtos(outcome.OneShots),
+        };
     }
 
     private static void Validate(IReadOnlyList<DeploymentRequestDto> requests)

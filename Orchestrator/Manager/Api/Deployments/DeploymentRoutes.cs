@@ -31,6 +31,7 @@ internal static class DeploymentRoutes
     public const string RemoveService = "remove service";
     public const string CompareService = "compare service";
     public const string PlaceService = "place service";
+    public const string BindPaths = "bind paths";
     public const string SetBackupPolicy = "update backup-policy";
 
     private const string Own = "/swarmnet/v1";
@@ -59,7 +60,7 @@ internal static class DeploymentRoutes
         ["remove backup-policy"] = new(
             $"DELETE {Own}/volume-backups/{{name}}", new(Verb.Delete, BackupEndpoints.Kind),
             call => BackupWrites.RemovePolicyAsync(call.Manager, SlotTemplates.Normalize(call.Name), call.Token)),
-        ["bind paths"] = new($"POST {Own}/paths/bind", new(Verb.Update, "service"), async call =>
+        [BindPaths] = new($"POST {Own}/paths/bind", new(Verb.Update, "service"), async call =>
             call.Result.Paths = await new PathEndpoints(call.Api).PinAsync(
                 call.Manager, call.Body(PathJson.Wire.PathBindRequestDto), call.Token)),
         ["record paths"] = new($"POST {Own}/stacks/{{name}}/paths", new(Verb.Update, "service"), call =>
@@ -71,9 +72,14 @@ internal static class DeploymentRoutes
         [RemoveService] = new("DELETE /services/{name}", new(Verb.Delete, "service"), async call =>
             call.Warn(await ServiceOperations.RemoveAsync(call.Manager, call.Name, call.Flag("single"), call.Token))),
         [CompareService] = new(
-            $"POST {Own}/services/{{name}}/changes", new(Verb.Plan, "service"), call => Task.FromResult(Compare(call))),
-        [PlaceService] = new($"POST {Own}/explain/services", new(Verb.Plan, "service"), PlaceAsync),
+            $"POST {Own}/services/{{name}}/changes", new(Verb.Plan, "service"), call => Task.FromResult(call.Result.Change = Compare(call))),
+        [PlaceService] = new($"POST {Own}/explain/services", new(Verb.Plan, "service"),
+            async call => call.Result.Placement = await PlaceAsync(call)),
     }.ToFrozenDictionary();
+
+    /// <summary>Each request is authorized separately, so a role that may send one may also send it in a deployment.
+    /// </summary>
+    public static List<Permission> Permissions { get; } = [.. Actions.Values.Select(route => route.Permission).Distinct()];
 
     public static DeploymentRoute Find(string action) => Actions.GetValueOrDefault(action) ?? throw ApiException.Bad(
         $"Action must be one of: {string.Join(", ", Actions.Keys.Order(StringComparer.Ordinal))}");

@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>One API request of a stack deployment, which creates, updates or removes an object.</summary>
@@ -7,6 +9,11 @@ internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> R
 {
     /// <summary>Empty for the default namespace.</summary>
     public string Namespace { get; init; } = "";
+
+    /// <summary>With <see cref="Body"/>, it describes the write for the <see cref="PlanIdentity"/>.</summary>
+    public string Action { get; init; } = "";
+
+    public JsonElement? Body { get; init; }
 
     public string Phase { get; init; } = DeploymentPhases.Change;
 

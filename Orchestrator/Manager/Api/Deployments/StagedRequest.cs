@@ -39,7 +39,8 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
 
     public DeploymentWrite ToWrite(CancellationToken ct) => new(Name, dryRun => RunAsync(dryRun, ct))
     {
-        Namespace = Namespace, Phase = request.Phase ?? DeploymentPhases.Change, After = request.After ?? [],
+        Namespace = Namespace, Action = request.Action ?? "", Body = request.Body,
+        Phase = request.Phase ?? DeploymentPhases.Change, After = request.After ?? [],
         IsOptional = request.Optional,
         RemovedKind = Denial is null && request.Action?.Split(' ') is ["remove", var kind] ? kind : null,
     };
@@ -98,7 +99,7 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
             throw ApiException.Bad($"Name is required to {request.Action}");
         if (batch.ShowValues && request.Action == DeploymentRoutes.UpdateService)
             VariableValues.RequireVisible(caller);
-        if (WritesService)
+        if (WritesService || Route.Permission.Verb == Verb.Plan)
             _service ??= RequestBody.ParseEmbedded(request.Body, WireJson.Default.ServiceSpecDto);
         var call = new StagedCall(manager, request, ct) { Api = api, WrittenService = _service };
         // A client would not send an unchanged service, so its update needs no authorization or review.

@@ -25,7 +25,10 @@ internal static class RegistryHeader
     }
 
     /// <exception cref="ApiException">the header is malformed</exception>
-    public static RegistryCredentials? Credentials(HttpContext http) => Text(http) is { Length: > 0 } header
+    public static RegistryCredentials? Credentials(HttpContext http) => Credentials(Text(http) ?? "");
+
+    /// <inheritdoc cref="Credentials(HttpContext)"/>
+    public static RegistryCredentials? Credentials(string text) => Text(text) is { Length: > 0 } header
         ? RegistryCredentials.Read(header) ?? throw ApiException.Bad(
             "X-Registry-Auth cannot be read: expected base64-encoded JSON with username, password and serveraddress")
         : null;

@@ -25,11 +25,14 @@ internal static class ServiceMapper
             ? ServiceSpecMapper.ToDto(VariableValues.ShownTo(caller, before))
             : null,
         Endpoint = Endpoint(state, service),
-        UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
+        UpdateStatus = UpdateStatusOf(state, service),
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,
         OneShot = OneShotMapper.ToDto(state, service),
         Urls = RouteMapper.UrlsWithPorts(state, service),
     };
+
+    public static UpdateStatusDto? UpdateStatusOf(StateSnapshot state, Service service) =>
+        UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null;
 
     /// <summary>Excludes stopping and lost tasks, whose replacements are counted instead.</summary>
     public static ServiceStatusDto Status(StateSnapshot state, Service service)

@@ -22,7 +22,13 @@ internal sealed class RollbackOrder : IStackWrites
         var early = EarlyRemovals(state, _plan, specs);
         _changes = [.. _plan.Changes.OrderByDescending(early.Contains)];
         var indexes = _changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
-        Writes = [.. _changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace })];
+        Writes =
+        [
+            .. _changes.Select((change, index) => WriteOf(change, index) with
+            {
+                Namespace = manager.Namespace, Action = $"{change.Action} {change.Kind}",
+            }),
+        ];
 
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
@@ -46,6 +52,8 @@ internal sealed class RollbackOrder : IStackWrites
         .WithUploads(new() { Stack = _target.Stack, RollbackTo = _target.Number }, _plan.UploadServices())
         .WithOrigin(_manager, ClientLogin, _target.Commit);
 
+    public IEnumerable<string> StackNamespaces => [_manager.Namespace];
+
     private string? ClientLogin { get; init; }
 
     /// <summary>Nothing is stored.</summary>
@@ -55,8 +63,9 @@ internal sealed class RollbackOrder : IStackWrites
     {
         manager = manager with { IsRollback = true };
         var run = new DeploymentRun(manager, target.Stack, [manager.Namespace]) { IsSubmission = false };
-        var outcome = await run.RunAsync(dryRun => new RollbackOrder(manager, dryRun.Manager.State, target, ct), ct);
-        return outcome.Desired.Report(outcome);
+        var (order, outcome) = await run.RunAsync(
+            dryRun => Task.FromResult(new RollbackOrder(manager, dryRun.Manager.State, target, ct)), ct);
+        return order.Report(outcome);
     }
 
     /// <summary>Stores the rollback as a deployment.</summary>
@@ -64,29 +73,33 @@ internal sealed class RollbackOrder : IStackWrites
     /// <inheritdoc cref="PlanAsync"/>
     public static async Task<StackRollbackDto> SubmitAsync(
         ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, BuiltTagLookup? tags,
-        CancellationToken ct, string? clientLogin = null)
+        CancellationToken ct, string? clientLogin = null, string? plan = null)
     {
         manager = manager with { IsRollback = true };
-        var run = new DeploymentRun(manager, stack, [manager.Namespace]) { IsSubmission = true, Tags = tags };
-        var outcome = await run.RunAsync(dryRun =>
+        var run = new DeploymentRun(manager, stack, [manager.Namespace])
+        {
+            IsSubmission = true, Tags = tags, ExpectedPlan = plan,
+        };
+        var (order, outcome) = await run.RunAsync(dryRun =>
         {
             var state = dryRun.Manager.State;
-            return new RollbackOrder(manager, state, find(state), ct) { ClientLogin = clientLogin };
+            return Task.FromResult(new RollbackOrder(manager, state, find(state), ct) { ClientLogin = clientLogin });
         }, ct);
-        return outcome.Desired.Report(outcome);
+        return order.Report(outcome);
     }
 
     public ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections) =>
         _plan.Services.ToLookup(_ => _manager.Namespace); // a rollback has one namespace
 
     /// <summary>Builds the response, and adds the stored changes to the audit log.</summary>
-    private StackRollbackDto Report(DeploymentOutcome<RollbackOrder> outcome)
+    private StackRollbackDto Report(DeploymentOutcome outcome)
     {
         if (outcome.Order is null)
             throw Reject(outcome.Rejections);
         var plan = _plan with
         {
             Changes = [.. outcome.Order.Select(index => _changes[index])],
+            Id = outcome.PlanId,
             OneShots = OneShotMapper.ToDtos(outcome.OneShots),
         };
         if (outcome.Commit is not { } commit)
@@ -96,7 +109,7 @@ internal sealed class RollbackOrder : IStackWrites
         _manager.Audit?.Parts.AddRange(plan.Changes.Select(AuditPartOf));
         return plan with
         {
-            Warnings = [.. _warnings.Values.SelectMany(item => item).Union(commit.Warnings)],
+            Warnings = [.. _warnings.Values.SelectMany(item => item).Union(commit.Warnings.Values.SelectMany(item => item))],
             Deployment = commit.Revisions.TryGetValue(_manager.Namespace, out var number) ? number : null,
         };
     }

@@ -89,7 +89,8 @@ internal sealed class StackEndpoints(ApiContext context)
         var number = http.Number("to", "revision");
         var result = await RollbackOrder.SubmitAsync(
             manager, stack, state => RequireRevision(state, stack, number),
-            new BuiltTagLookup(context.Registries, manager.Time), http.RequestAborted, http.Argument("login"));
+            new BuiltTagLookup(context.Registries, manager.Time), http.RequestAborted, http.Argument("login"),
+            Wire.OrNull(http.Argument("plan")));
         await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 

@@ -160,7 +160,15 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };
         if (await search.FindAsync(None) is null)
             throw search.Rejections.Values.First();
-        await commit.TryStoreAsync(search, writes, specs.ToLookup(_ => "", spec => spec.Name), revision, None);
+        await commit.TryStoreAsync(search, new Batch(writes, revision, specs), specs.ToLookup(_ => "", spec => spec.Name), None);
+    }
+
+    private sealed record Batch(IReadOnlyList<DeploymentWrite> Writes, StackRevision Revision, List<ServiceSpec> Specs) : IStackWrites
+    {
+        public IEnumerable<string> StackNamespaces => [""];
+
+        public ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections) =>
+            Specs.ToLookup(_ => "", spec => spec.Name);
     }
 
     private static Task WriteAsync(ManagerContext manager, ServiceSpec spec)

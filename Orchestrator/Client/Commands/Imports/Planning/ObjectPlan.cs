@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Core.Model;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Client.Commands.Stacks;
-
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <summary>For the rollback of one service from swarmnet (<c>New</c>) to Docker Swarm (<c>Old</c>), finds the node

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 

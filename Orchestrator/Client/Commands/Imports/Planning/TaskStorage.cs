@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Core.Model;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 

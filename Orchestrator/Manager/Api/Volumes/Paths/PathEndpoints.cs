@@ -34,21 +34,25 @@ internal sealed class PathEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var (state, stack) = (manager.State, http.Argument("stack"));
-        var list = new BoundPathsDto
+        var list = List(manager.State, manager.Namespace, http.Argument("stack"));
+        return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
+    }
+
+    public BoundPathsDto List(StateSnapshot state, string ns, string stack)
+    {
+        return new()
         {
-            Paths = PathsOf(HostPathPins.RecordsIn(state, manager.Namespace)),
+            Paths = PathsOf(HostPathPins.RecordsIn(state, ns)),
             AcceptsUploads = true,
-            Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state.In(manager.Namespace), stack) : null,
+            Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state.In(ns), stack) : null,
             RemovedWriters = // removed services that had writable host paths but no pin
             [
                 .. from record in state.Placements.Values
-                   where record.Namespace == manager.Namespace && record is { Pin: null, Nodes.IsEmpty: false }
+                   where record.Namespace == ns && record is { Pin: null, Nodes.IsEmpty: false }
                    where state.ServiceNamed(record.DisplayName) is null
                    select record.DisplayName,
             ],
         };
-        return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
     }
 
     /// <summary>Lists the paths for a drain. That needs a cluster-wide role, so all namespaces are visible.</summary>

@@ -1,0 +1,81 @@
+using Orchestrator.Client.ProjectPaths;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Deploys a stack from Compose files: does the steps that need this computer, and sends one document.</summary>
+internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeployment deployment)
+{
+    public async Task<int> RunAsync(CancellationToken ct)
+    {
+        await using var images = new StackBuild(cli, cli.IsOn(StackBuild.FlagName));
+        try
+        {
+            var (document, plan) = await DeployRetrier.WithFreshPlanAsync(() => SendAsync(images, ct));
+            if (!deployment.IsDryRun)
+                WarnOfBindMounts(document, plan.Namespaces[0]);
+            return await deployment.FinishAsync(document, plan, ct);
+        }
+        finally
+        {
+            deployment.Hint.Print(cli); // last, because only running tasks show the VOLUME paths of their images
+        }
+    }
+
+    private async Task<(DesiredStackDto, StackPlanDto)> SendAsync(StackBuild images, CancellationToken ct)
+    {
+        var plan = await ComposeFiles.PlanAsync(
+            cli, files, deployment.Stack, cli.IsOn(StackBuild.FlagName), deployment.Hint, ct);
+        var only = StackDocument.NamedServices(cli, [plan]);
+        var selected = only is null ? null : SelectedServices.Of(plan.Services.Select(service => service.Spec), only);
+        var commit = ProjectCommit.ReadAsync(cli.Context, deployment.IsDryRun ? null : plan.Folder, ct);
+        await images.PrepareAsync(Selected(), ct);
+        var project = plan.ProjectPaths.IsEmpty ? null : await cli.Api.GetProjectStateAsync(plan.Name, ct);
+        if (project is not null)
+            plan = await StackPaths.ResolveMountsAsync(cli, plan, project, ct);
+        var document = await StackDocument.OfAsync(cli, [StackDocument.Of(plan)], ct) with
+        {
+            Semantics = plan.Semantics switch
+            {
+                Semantics.Swarm => DesiredStackDto.Swarm,
+                Semantics.Compose => DesiredStackDto.Compose,
+                Semantics.Unstated => null,
+            },
+            Only = only,
+            BuiltImages = images.Volumes,
+            BuildableImages = [.. plan.BuildableImages],
+            Basis = deployment.IsDryRun ? null : project?.Index,
+            Commit = await commit, // before any folder is created in the project
+            ProjectPaths = plan.ProjectPaths,
+            BoundPaths = StackPaths.PathsToBind(cli, plan),
+            PathTable = plan.PathTable,
+            PopulatedVolumes = [.. plan.PopulatedVolumes],
+            ProjectFiles = await ProjectFileDigests.OfOneShotsAsync(
+                cli.Context, StackPaths.IsOnDaemonHost(cli, plan.Folder), plan, project?.Services ?? [], ct),
+        };
+        var folders = BindFolders.Missing(cli, Selected(), project);
+        if (!deployment.IsDryRun && (images.HasPushes || folders.Count > 0)) // a refusal must leave both undone
+        {
+            var preview = await deployment.PreviewAsync(cli, document, ct);
+            await images.PushAsync(ct);
+            BindFolders.Create(cli, folders, preview.Namespaces[0].RemotePaths);
+        }
+        return (document, await deployment.SendAsync(cli, document, ct));
+
+        StackPlan Selected() =>
+            plan with { Services = plan.Services.RemoveAll(service => selected?.Contains(service.Spec.Name!) == false) };
+    }
+
+    private void WarnOfBindMounts(DesiredStackDto document, NamespacePlanDto plan)
+    {
+        var unchanged = plan.Changes.Where(one => one.Action is StackChangeDto.None or StackChangeDto.Refresh)
+            .Select(change => change.Name).ToHashSet();
+        DeletedMounts.Warn(
+            cli, document.Namespaces[0].Services.Select(one => one.Spec).Where(spec => unchanged.Contains(spec.Name!)),
+            document.ProjectPaths!);
+        if (document.BoundPaths?.Paths is { } paths && cli.Address.SocketPath is null
+            && plan.Changes.All(change => change.Images is null || unchanged.Contains(change.Name)))
+            cli.Error.WriteLine("Warning: local changes to these paths are not deployed, because tasks mount them from "
+                + $"their nodes: {string.Join(", ", paths.Values)}");
+    }
+}

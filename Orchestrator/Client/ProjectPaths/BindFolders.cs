@@ -1,0 +1,33 @@
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.ProjectPaths;
+
+/// <summary>Creates missing bind sources, but only on this host: on others, a moved task would start empty.</summary>
+internal static class BindFolders
+{
+    /// <summary>The sources in the project that no deployed service mounts, if this host runs tasks.</summary>
+    public static List<string> Missing(Invocation cli, StackPlan plan, ProjectStateDto? project) =>
+        cli.Address.SocketPath is null || project is not { Drained: false } ? [] :
+        [
+            .. plan.LocalFolders.Where(folder => Mounts(plan.Services.Select(service => service.Spec), folder)
+                && !Mounts(project.Services.Select(service => service.Spec), folder) && !cli.Context.PathExists(folder)),
+        ];
+
+    public static void Create(Invocation cli, List<string> folders, IEnumerable<BoundPathDto> remotePaths)
+    {
+        var onOtherNodes = remotePaths.Where(path => !StackPaths.IsBoundToManager(path)).Select(path => path.Source);
+        foreach (var folder in folders.ExceptBy(onOtherNodes, StackPaths.Normalize))
+            try
+            {
+                cli.Context.CreateFolder(folder);
+                cli.Error.WriteLine($"Created directory {folder} on this host");
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                cli.Error.WriteLine($"Warning: cannot create {folder}, the source of a bind mount: {e.Message}");
+            }
+    }
+
+    private static bool Mounts(IEnumerable<ServiceSpecDto> specs, string folder) =>
+        specs.Any(spec => spec.Mounts().Any(mount => mount.Source == folder));
+}

@@ -1,0 +1,77 @@
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Stacks;
+using Orchestrator.Manager.Api.Upgrades;
+
+namespace Orchestrator.Manager.Api.Deployments.Planning;
+
+/// <summary>Compares a desired stack with one snapshot, and previews or stores the difference. Serves one request.
+/// </summary>
+/// <param name="copyDocument">each attempt completes its own copy in place</param>
+internal sealed class DeploymentPlanner(
+    ApiContext api, ManagerContext manager, string stack, Func<DesiredStackDto> copyDocument)
+{
+    private readonly ImageLookups _lookups = new(api);
+
+    /// <exception cref="ApiException">lists all causes of a refusal</exception>
+    public async Task<StackPlanDto> RunAsync(bool isSubmission, CancellationToken ct)
+    {
+        try
+        {
+            return await RunAsync(isSubmission, onlyCompares: false, ct);
+        }
+        catch (ApiException e) when (!isSubmission && e.Code == ErrorCodes.Forbidden && !MayWriteServices)
+        {
+            // A caller who may plan but not write, such as the reviewer of a change, still gets a preview.
+            return await RunAsync(isSubmission, onlyCompares: true, ct);
+        }
+    }
+
+    private bool MayWriteServices =>
+        manager.Caller.Has(new(Verb.Create, "service")) || manager.Caller.Has(new(Verb.Update, "service"));
+
+    private async Task<StackPlanDto> RunAsync(bool isSubmission, bool onlyCompares, CancellationToken ct)
+    {
+        var first = copyDocument();
+        var namespaces = first.Namespaces.Select(ns => Namespaces.ToStored(ns.Name ?? manager.Caller.Namespace)).ToList();
+        if (namespaces.Distinct().Count() < namespaces.Count)
+            throw ApiException.Bad("Namespaces: a namespace is listed twice");
+        var run = new DeploymentRun(manager, stack, namespaces)
+        {
+            IsSubmission = isSubmission,
+            ExpectedPlan = first.Plan,
+            Tags = new(api.Registries, manager.Time),
+            Files = OneShotMapper.FromDto(first.ProjectFiles),
+        };
+        var (planned, outcome) = await run.RunAsync(async dryRun =>
+        {
+            var document = copyDocument();
+            List<StackChanges> all = [];
+            foreach (var ns in document.Namespaces)
+                all.Add(await CompareAsync(new(dryRun.Manager, stack, document, ns), ct));
+            return new PlannedStack(api, manager, all, onlyCompares, ct);
+        }, ct);
+        return await planned.ReportAsync(outcome);
+    }
+
+    /// <summary>Completes the desired specs with the facts of the cluster, and refuses what would lose data.</summary>
+    private async Task<StackChanges> CompareAsync(StackChanges changes, CancellationToken ct)
+    {
+        changes.RequireBasis();
+        IgnoredHostAccessKeys.Omit(changes);
+        await StackConflicts.CheckAsync(api, changes, ct);
+        BackupConflicts.Check(changes);
+        await AbsoluteFolders.AllowCreationAsync(changes, ct);
+        await new StackImages(changes, _lookups).ResolveAsync(ct);
+        if (!changes.IsFromManifests)
+        {
+            var translation = changes.IsCompose ? new ComposeTranslation(changes, _lookups) : null;
+            await (translation?.ApplyAsync(ct) ?? Task.CompletedTask);
+            await new AbandonedData(changes).CheckAsync(translation, ct);
+            RenamedData.Check(changes);
+            AddressPorts.Warn(changes);
+        }
+        changes.ReportUndeclared();
+        return changes;
+    }
+}

@@ -1,0 +1,67 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Deployments.Planning;
+
+internal sealed class DesiredStackEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/stacks/{id}";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapPost($"{Path}/plan", http => HandleAsync(http, isSubmission: false))
+            .OnlyReads().Requires(Verb.Plan, "service").OrAnyOf(DeploymentRoutes.Permissions);
+        routes.MapPost($"{Path}/deploy", http => HandleAsync(http, isSubmission: true))
+            .Requires(Verb.Update, "service").OrAnyOf(DeploymentRoutes.Permissions);
+    }
+
+    private async Task HandleAsync(HttpContext http, bool isSubmission)
+    {
+        var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
+        manager.Audit?.Name = $"{stack} (stack)";
+        var document = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DesiredStackDto, DesiredStackDto.MaxBytes);
+        var planner = new DeploymentPlanner(context, manager, stack, Normalize(document));
+        var plan = await DeploymentEndpoints.WithDeadlineAsync(http, manager, ct => planner.RunAsync(isSubmission, ct));
+        await Respond.JsonAsync(http, plan, DeploymentJson.Wire.StackPlanDto);
+    }
+
+    /// <returns>a function that creates a copy, in which an explicit null counts as absent</returns>
+    private static Func<DesiredStackDto> Normalize(DesiredStackDto document)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(document, DeploymentJson.Wire.DesiredStackDto);
+        var reader = new Utf8JsonReader(json);
+        for (var previous = JsonTokenType.None; reader.Read(); previous = reader.TokenType)
+            if (reader.TokenType == JsonTokenType.Null && previous != JsonTokenType.PropertyName)
+                throw ApiException.Bad("invalid JSON: a list must not contain null");
+        Validate(Copy());
+        return Copy;
+
+        DesiredStackDto Copy() => JsonSerializer.Deserialize(json, DeploymentJson.Wire.DesiredStackDto)!;
+    }
+
+    private static void Validate(DesiredStackDto document)
+    {
+        if (document.Semantics
+            is not (null or DesiredStackDto.Swarm or DesiredStackDto.Compose or DesiredStackDto.Kubernetes))
+            throw ApiException.Bad("Semantics: expected swarm, compose or kubernetes");
+        if (document.ResolveImages is not (null or StackImages.Always or StackImages.Changed or StackImages.Never))
+            throw ApiException.Bad("ResolveImages: expected always, changed or never");
+        var specs = document.Namespaces.SelectMany(ns => ns.Services).Select(service => service.Spec).ToList();
+        if (specs.Exists(spec => spec is not { Name.Length: > 0, TaskTemplate.ContainerSpec: not null }))
+            throw ApiException.Bad("Services: each needs a Spec with a Name and a TaskTemplate.ContainerSpec");
+        if (document.Only?.Except(specs.Select(spec => spec.Name)).FirstOrDefault() is { } unknown)
+            throw ApiException.Bad($"Only: the document has no service {unknown}");
+        if (document is { Only: not null, Prune: true })
+            throw ApiException.Bad("Only: a deployment of single services cannot prune");
+        foreach (var ns in document.Namespaces)
+        {
+            if (ns.Name is { } name && !Namespaces.IsValid(name))
+                throw ApiException.Bad($"Namespaces: a namespace's name has {Namespaces.Rule}");
+            if (ns.Services.CountBy(service => service.Spec.Name!).FirstOrDefault(pair => pair.Value > 1).Key is { } twice)
+                throw ApiException.Bad($"Services: {twice} is listed twice");
+        }
+    }
+}

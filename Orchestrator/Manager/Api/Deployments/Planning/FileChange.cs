@@ -1,0 +1,63 @@
+using System.Security.Cryptography;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Secrets;
+
+namespace Orchestrator.Manager.Api.Deployments.Planning;
+
+/// <summary>The change to a secret or config.</summary>
+/// <param name="Current">null if the object is new</param>
+/// <param name="Action">one of <see cref="StackChangeDto.Action"/>; an update changes only the labels</param>
+internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretOrConfig? Current, string Action)
+{
+    public string Name => Planned.Name;
+
+    /// <summary>Null if the object is external.</summary>
+    public TaskFileSpecDto? Desired => Planned.Spec;
+
+    public bool IsRotation => Action == StackChangeDto.Rotate;
+
+    public static FileChange Of(StackChanges changes, FileKind kind, DesiredFileDto planned)
+    {
+        var current = kind == FileKind.Secret
+            ? changes.State.SecretNamed(planned.Name)
+            : (SecretOrConfig?)changes.State.ConfigNamed(planned.Name);
+        var action = (planned.Spec, current) switch
+        {
+            (null, _) => StackChangeDto.None,
+            (_, null) => StackChangeDto.Create,
+            _ => ActionFor(changes, planned, current),
+        };
+        return new(kind, planned, current, action);
+    }
+
+    public bool IsUsedBy(ServiceSpecDto? spec) =>
+        spec is not null && (Kind == FileKind.Secret ? spec.SecretNames() : spec.ConfigNames()).Contains(Name);
+
+    public static bool AreSame(IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
+        Wire.Strings(first).SequenceEqual(Wire.Strings(second));
+
+    private static string ActionFor(StackChanges changes, DesiredFileDto planned, SecretOrConfig current)
+    {
+        var (desired, shown) = (planned.Spec!, SecretOrConfigMapper.ToDto(current, changes.Manager.Caller).Spec);
+        // Otherwise a caller could test guesses of a value that it can neither read nor replace.
+        changes.Require(Verb.Update, "secret", current is Secret && (desired.Driver ?? shown.Driver) is null);
+        var stored = current is Secret ? current.Data : shown.Data ?? default;
+        var isSame = (desired.Driver ?? shown.Driver) is null
+            ? Has(desired.Data ?? default)
+            : desired.Driver?.Name == shown.Driver?.Name && AreSame(desired.Driver?.Options, shown.Driver?.Options);
+        if (planned.Equivalent is { } other && (isSame || Has(other.Data)))
+        {
+            if (!isSame && other.Warning is { } warning)
+                changes.Warnings.Add(warning);
+            return StackChangeDto.None;
+        }
+        if (!isSame || shown.Templating?.Name != desired.Templating?.Name)
+            return StackChangeDto.Rotate;
+        // Another owner's object with the same content keeps its labels, so that it outlives the stack.
+        var hasOtherOwner = StackChanges.StackOf(desired.Labels) != StackChanges.StackOf(current.Labels);
+        return hasOtherOwner || AreSame(desired.Labels, current.Labels) ? StackChangeDto.None : StackChangeDto.Update;
+
+        bool Has(ReadOnlyMemory<byte> data) => CryptographicOperations.FixedTimeEquals(data.Span, stored.Span);
+    }
+}

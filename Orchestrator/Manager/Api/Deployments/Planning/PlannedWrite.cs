@@ -1,0 +1,22 @@
+namespace Orchestrator.Manager.Api.Deployments.Planning;
+
+/// <summary>One API request of a planned deployment.</summary>
+internal sealed class PlannedWrite(DeploymentRequestDto request)
+{
+    public DeploymentRequestDto Request => request;
+
+    /// <summary>For an error, with its location in the files.</summary>
+    public required string Subject { get; set; }
+
+    /// <summary>How the plan shows the request; null if it does not.</summary>
+    public StackChangeDto? Change { get; set; }
+
+    /// <summary>Null unless the request creates or updates a desired service.</summary>
+    public ServiceChange? Service { get; set; }
+
+    /// <summary>Selects the errors that do not fail the deployment; null if all do.</summary>
+    public Func<ApiException, bool>? Tolerates { get; set; }
+
+    /// <summary>Adds advice to an error, or gives it the status whose exit code scripts expect.</summary>
+    public Func<ApiException, (int Status, string? Fix)>? Explain { get; set; }
+}
