@@ -2,6 +2,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Unit.Kubernetes;
+using Orchestrator.Tests.Unit.Stacks;
 
 namespace Orchestrator.Tests.Unit.Gateway;
 
@@ -80,6 +81,45 @@ internal sealed class UnprotectedRouteTests : RouteFixture
             Does.Contain("1 error").And.Contain("'a.test/api no-basic-auth'"));
         await DeployFileAsync(Stack("a.test/api"), stack: "other");
         Assert.That(await DeployFileAsync(Stack("b.test", $"a.test{Users}"), ExitCode.Conflict), Does.Contain("other_s0"));
+    }
+
+    [Test]
+    public async Task Of_two_concurrent_writes_only_the_first_succeeds(
+        [Values] bool protectsLast, [Values("create", "update", "deploy")] string lastWrite,
+        [Values("www.a.test", "*.a.test")] string site)
+    {
+        var (login, api) = ($"--domain {site} --domain-basic-auth users", "--domain www.a.test/api");
+        var (first, last) = protectsLast ? (api, login) : (login, api);
+        if (lastWrite == "update")
+            await SucceedAsync(Create("last", "--domain b.test"));
+        var manager = Host.Context.Manager!;
+        Host.Context.Manager = manager with
+        {
+            Proposer = new Overtaken(manager.Proposer, () =>
+            {
+                Host.Context.Manager = manager;
+                return SucceedAsync(Create("first", first));
+            }),
+        };
+
+        var outcome = await (lastWrite switch
+        {
+            "create" => RunAsync(Create("last", last)),
+            "update" => RunAsync(Update("last", last.Replace("--domain ", "--domain-add ", StringComparison.Ordinal))),
+            _ => new StackFolder(Address, Stack(protectsLast ? $"'{site}'{Users}" : "www.a.test/api"))
+                .RunAsync("deploy -d --resolve-image never shop"),
+        });
+
+        Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Conflict), outcome.Error);
+        Assert.That(outcome.Error, Does.Contain("'www.a.test/api no-basic-auth'"));
+        Assert.That(await ProblemsAsync("bypass"), Is.Empty);
+    }
+
+    [Test]
+    public async Task Concurrent_writes_of_harmless_routes_all_succeed()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 30).Select(n => SucceedAsync(Create($"s{n}", $"--domain a.test/{n}"))));
+        Assert.That(Host.State.Services, Has.Count.EqualTo(30));
     }
 
     [Test]
@@ -169,4 +209,18 @@ internal sealed class UnprotectedRouteTests : RouteFixture
 
     private static string Stack(params string[] domains) => "services:\n" + string.Concat(domains.Select(
         (labels, at) => $"  s{at}: {{ image: app, deploy: {{ labels: {{ swarmnet.domain: {labels} }} }} }}\n"));
+
+    /// <summary>Lets another write commit between the admission of the first command and its commit.</summary>
+    private sealed class Overtaken(IProposer log, Func<Task> otherWrite) : IProposer
+    {
+        private Task? _other;
+
+        public async ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
+        {
+            await (_other ??= otherWrite());
+            return await log.ProposeAsync(command, ct);
+        }
+
+        public ValueTask ReadBarrierAsync(CancellationToken ct) => log.ReadBarrierAsync(ct);
+    }
 }

@@ -131,6 +131,8 @@ public static class StoredKinds
     public static readonly StoredKind<TransactionPart> TransactionParts =
         new(Table.TransactionParts, "transaction part");
 
+    public static readonly StoredKind<RouteSequence> RouteSequences = new(Table.RouteSequences, "route sequence");
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -138,7 +140,7 @@ public static class StoredKinds
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
-        Problems, StackPathTables, TransactionParts,
+        Problems, StackPathTables, TransactionParts, RouteSequences,
     ];
 
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];

@@ -40,6 +40,7 @@ namespace Orchestrator.Core.Model;
 [Union(36, typeof(OpenProblem))]
 [Union(37, typeof(StackPathTable))]
 [Union(38, typeof(TransactionPart))]
+[Union(39, typeof(RouteSequence))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -119,6 +120,7 @@ public enum Table
     Problems = 36, // active alerts
     StackPathTables = 37, // the volumes and bind mounts of project paths
     TransactionParts = 38,
+    RouteSequences = 39,
 }
 
 [MessagePackObject]

@@ -102,7 +102,8 @@ internal static class Proposals
                 return [];
             subject = applied.Rejection?.Subject ?? "";
             // Services that gain host access, or share another's network or volumes, also write this contended object.
-            if (changes.Any(change => change.Value is AccessSettings))
+            // The routes of one host share another.
+            if (changes.Any(change => change.Value is AccessSettings or RouteSequence))
                 attempts = Math.Max(attempts, ContendedAttempts);
         }
         throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
