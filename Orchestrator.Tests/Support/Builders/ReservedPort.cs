@@ -21,7 +21,7 @@ internal static class ReservedPort
 
     public static int[] Next(int count) => [.. Enumerable.Range(0, count).Select(_ => Next())];
 
-    /// <summary>A closed listener lives on in any child process that another test is starting, until its exec.</summary>
+    /// <summary>A closed listener lives on in a child process that is being started, until its exec.</summary>
     public static Task UntilClosedAsync(int port) => Eventually.True($"no listener on port {port}", () =>
     {
         try

@@ -289,6 +289,20 @@ internal sealed class ImageVolumeTests
     }
 
     [Test]
+    public void It_leaves_a_drained_node_after_a_reset_of_the_named_volume()
+    {
+        var data = CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files")));
+        Cluster.Set(Availability.Drain, "a");
+        _moving.Run();
+
+        Cluster.Write("files", writes => writes.Reset());
+        Assert.That(Cluster.Copies, Is.EqualTo([$"{Name} a", "files a stale"]));
+        _moving.Run();
+
+        Assert.That((Cluster.NodesOf(_app) is "b" or "c", Data), Is.EqualTo((true, data)));
+    }
+
+    [Test]
     public void The_data_follows_a_new_constraint()
     {
         var data = CreateAndWrite();

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
@@ -22,6 +23,31 @@ public sealed class UnknownDataTests
         Assert.That(cluster.ReasonOf(db), Does.Contain("volume reset --node a --copy data-12345678 data"));
         cluster.Write("data", writes => writes.ResetTo(cluster.State.Node(new("a"))!, "data-12345678"));
         Assert.That(cluster.AssignmentOf(cluster.Plane.Running(db).Single()).Template.Container.Mounts[0].Source, Is.EqualTo("data-12345678"));
+    }
+
+    [Test]
+    public void A_copy_whose_only_task_never_got_a_container_is_no_data_until_a_cluster_restore([Values] bool restores)
+    {
+        var cluster = new VolumeCluster();
+        cluster.Remove(cluster.CreateOnA("db", VolumeCluster.Named("data")));
+        cluster.Write("data", writes => writes.Reset());
+        var db = cluster.Plane.AddService(
+            "db", 1, spec => VolumeCluster.Only(VolumeCluster.Mounting(spec, VolumeCluster.Named("data")), "a"));
+        cluster.Plane.Settle();
+        var unused = cluster.State.Volumes.Values.Single(copy => copy.IsActive);
+        cluster.Report(cluster.Plane.Wanted(db)[0], TaskState.Rejected);
+        cluster.Remove(db);
+        cluster.Plane.Apply(Change.Delete(cluster.State.Volumes.Values.Single()));
+        cluster.Report("a", _ => new());
+        cluster.AddToEngine("a", unused.EngineName, unused.Id); // the engine has finished the request after all
+        if (restores)
+            cluster.Plane.Apply([.. BackupScheduler.AfterClusterRestore(cluster.State, cluster.Plane.Now, "restore")]);
+
+        db = cluster.Create("db", VolumeCluster.Named("data"));
+
+        Assert.That(cluster.Plane.Running(db), restores ? Is.Empty : Is.Not.Empty);
+        if (restores)
+            Assert.That(cluster.ReasonOf(db), Does.Contain($"--copy {unused.EngineName} data"));
     }
 
     [Test]

@@ -37,8 +37,15 @@ internal static class VolumeDrains
     /// <summary>Whether a task may return to its data on a node that is paused, drained or out of disk space.</summary>
     /// <remarks>Without this, a task that was stopped for a backup or a failed move could not restart.</remarks>
     public static bool MayPlaceOn(StateSnapshot state, Node node, ServiceTask task) =>
-        node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
-            || (node.Spec.Availability != Availability.Drain && ReplacesEvictedTask(state, node, task)));
+        node is { IsReady: true, Description.RuntimeError.Length: 0 } && (node.Spec.Availability == Availability.Drain
+            ? KeepsTask(state, node, task) && !WouldTieImageVolumes(state, node, task)
+            : ReplacesEvictedTask(state, node, task));
+
+    /// <summary>A new named volume would keep the replica's image volumes on the node, so the drain would stop the task
+    /// at once. The task waits for their move instead.</summary>
+    private static bool WouldTieImageVolumes(StateSnapshot state, Node node, ServiceTask task) =>
+        Draining.MoveRequestOf(node) is null && HasMovingImageVolume(state, node, task)
+        && VolumeMounts.Of(state, task).Any(mount => mount.Owner is null && mount.IsLocalOn(node));
 
     private static bool SharesWithKeptTask(StateSnapshot state, Node node, ServiceTask task) =>
         (task.Allocation?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner

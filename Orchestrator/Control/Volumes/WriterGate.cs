@@ -78,13 +78,13 @@ public sealed class WriterGate
             foreach (var writers in _otherWriters.Where(group => MountSources.Overlap(source, group.Key)))
             {
                 var serviceAlreadyWrites = _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key);
-                foreach (var old in writers.Where(old => MustWait(task, old, serviceAlreadyWrites)))
+                foreach (var old in writers.Where(old => MustWait(task, old, source, serviceAlreadyWrites)))
                     yield return old;
             }
     }
 
     /// <param name="serviceAlreadyWrites">running tasks of the task's service write to the source</param>
-    private static bool MustWait(ServiceTask task, ServiceTask old, bool serviceAlreadyWrites)
+    private bool MustWait(ServiceTask task, ServiceTask old, string source, bool serviceAlreadyWrites)
     {
         var isOtherService = old.ServiceId != task.ServiceId;
         if (isOtherService && (old.NodeId ?? old.PinnedNode) == task.NodeId)
@@ -94,7 +94,9 @@ public sealed class WriterGate
         if (serviceAlreadyWrites)
             return false;
         // Only the tasks of global services have a PinnedNode. Such a service has a separate writer on each node.
-        var areSeparateWriters = isOtherService && old.PinnedNode is not null && task.PinnedNode is not null;
+        // But one that changes nodes may be the only writer to shared storage. Only a local volume has a record.
+        var areSeparateWriters = old.PinnedNode is not null && task.PinnedNode is not null
+            && (isOtherService || _state.CopiesOn(source, task.PinnedNode).Any(copy => copy.IsActive));
         return !areSeparateWriters;
     }
 

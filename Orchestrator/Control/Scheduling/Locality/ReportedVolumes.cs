@@ -33,7 +33,7 @@ internal sealed class ReportedVolumes(StateSnapshot state, VolumeChangeSet chang
         where node.IsReady
         from found in node.Description.Volumes?.Volumes ?? []
         where found.IsLocal && found.Name != name && found.Name.StartsWith(name, StringComparison.Ordinal)
-        where found.CopyOf == name && changeSet.CopiesOf(name).Count == 0
+        where found.CopyOf == name && changeSet.CopiesOf(name).Count == 0 && !FreshCopyIds.IsUnused(state, found)
         select VolumeLocation.On(name, [node]) with { UnknownCopy = found.Name }).FirstOrDefault();
 
     /// <summary>The node's Docker volume is the copy of a global service, so a replica must not adopt it.</summary>

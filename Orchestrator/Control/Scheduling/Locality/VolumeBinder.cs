@@ -48,16 +48,20 @@ internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSe
         var volume = WithUnusedId(task, name, node) with { IsPerNode = true };
         var isNameOfOldCopy = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name);
         var mayHaveOldData = copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null;
-        return isNameOfOldCopy || mayHaveOldData ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
+        return isNameOfOldCopy || mayHaveOldData
+            ? volume with { Id = FreshCopyIds.From(state, volume.Id), EngineName = $"{name}-{volume.Id[..8]}" }
+            : volume;
     }
 
     /// <summary>IDs derive from the task, so they can collide if a cluster restore places the task again.</summary>
     private Volume WithUnusedId(ServiceTask task, string name, Node node)
     {
         var volume = changeSet.New(name, node, task.Key);
-        while (changeSet.CopiesOf(name).Any(copy => copy.Id == volume.Id || copy.StoredDataId == volume.Id))
+        while (changeSet.CopiesOf(name).Any(copy => HasSameSuffix(copy.Id) || HasSameSuffix(copy.StoredDataId)))
             volume = changeSet.New(name, node, volume.Id);
         return volume;
+
+        bool HasSameSuffix(string id) => id.StartsWith(volume.Id[..8], StringComparison.Ordinal);
     }
 
     /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up. It skips a

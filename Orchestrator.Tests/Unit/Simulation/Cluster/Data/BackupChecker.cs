@@ -96,6 +96,13 @@ internal sealed class BackupChecker(DataScenario scenario)
             _good[snapshot.Volume] = snapshot;
         else
             scenario.Count(Effect.BackupOfEmptiedVolume);
+        // A user has deleted the other volume, and no task has run since. This snapshot replaces its half of the set,
+        // so a restore of the deleted half needs the user's choice.
+        if (snapshot.WasAlone && _good.GetValueOrDefault(snapshot.Volume)?.Content == snapshot.Content)
+        {
+            _good.Remove(snapshot.Volume);
+            _good.Remove(Specs.PartnerOf(snapshot.Volume)!);
+        }
         if (!run.IsManual)
             scenario.Count(Effect.ScheduledBackup);
         scenario.Count(consistency switch

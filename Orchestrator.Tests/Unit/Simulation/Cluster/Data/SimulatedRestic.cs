@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Control.Volumes;
 using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
@@ -11,6 +12,9 @@ internal sealed record SavedSnapshot(int Number, string Host, ResticSnapshot Ent
 
     /// <summary>The task's other volume had matching data: no user had emptied one of the two.</summary>
     public bool HadPartner { get; init; }
+
+    /// <summary>The task's other volume had no copy that the backup could have saved.</summary>
+    public bool WasAlone { get; init; }
 
     public override string ToString() => $"snapshot {Entry.Id} of {Volume} with {Content}";
 }
@@ -100,6 +104,7 @@ internal sealed class SimulatedRestic(DataScenario scenario)
         {
             IsTorn = isTorn,
             HadPartner = Specs.PartnerOf(volume.Name) is { } partner && ContentOf(partner)?.LastWrite == volume.Content.LastWrite,
+            WasAlone = Specs.PartnerOf(volume.Name) is { } other && !scenario.State.CopiesOf(other).Any(),
         };
         _stored.Add(snapshot);
         scenario.Cluster.Trace(() => $"{snapshot} is saved: {string.Join(' ', request.Tags)}");
