@@ -54,7 +54,14 @@ public sealed class AuditTargetTests
             var path = Regex.Replace(pattern, @"\{[^}]+\}", "wanted");
             await _host.SendAsync(
                 method, $"{path}?name=wanted&image=wanted&fromImage=wanted&t=wanted&repo=wanted&service=wanted&path=wanted",
-                pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted","Stack":"wanted","Paths":{"wanted":"."}}""");
+                pattern switch
+                {
+                    "/auth" => """{"serveraddress":"wanted:x"}""",
+                    // An empty request would succeed without a change, and so without an entry.
+                    "/swarmnet/v1/deployments" => """{"Stack":"wanted","Requests":[{"Action":"remove service"}]}""",
+                    "/swarmnet/v1/paths/bind" => """{"Paths":{"wanted":"."},"Services":[{}]}""",
+                    _ => """{"Name":"wanted","Stack":"wanted","Paths":{"wanted":"."}}""",
+                });
             var entry = (await _audit.Log.SearchAsync(new() { Limit = 1 }, default)).Single();
             if (entry.Request != $"{method} {path}" || !Regex.IsMatch(entry.Target, @"^wanted\b"))
                 unnamed.Add($"{method} {pattern}");

@@ -17,6 +17,7 @@ public sealed class NamespaceScopeTests
     private static readonly Dictionary<string, string> Reviewed = new()
     {
         ["Certificates/DnsDomainWrites.cs"] = "resolves the secrets of settings that need a cluster-wide role",
+        ["Deployments/DeploymentRoutes.cs"] = "only compares the dry run's state before and after a request",
         ["Deployments/DryRunCluster.cs"] = "copies the state for handlers, which scope it",
         ["Doctor/DoctorEndpoints.cs"] = "needs a permission that only cluster-wide roles have",
         ["Doctor/ProblemView.cs"] = "filters each problem by its namespace",

@@ -186,7 +186,7 @@ public sealed record DeploymentResultDto
     /// <summary>For the action <c>bind paths</c>, which pins relative bind mounts to the node with the data.</summary>
     public BoundPathsDto? Paths { get; set; }
 
-    /// <summary>The service already has the spec.</summary>
+    /// <summary>The update changes nothing. A preview reports this only for a service.</summary>
     public bool Skipped { get; set; }
 
     /// <summary>The leader removes the object when the deployment's services are ready.</summary>

@@ -71,10 +71,15 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool s
             return;
         var wasAbortedBeforeWrite = result == AuditEntry.Aborted && target is { Name: null, HasProposed: false };
         var isFailure = result is AuditEntry.Denied or AuditEntry.Failed || wasAbortedBeforeWrite;
+        // Other verbs, such as a removal, can have an effect outside of the state.
+        var isUnchanged = result == AuditEntry.Ok && target.HasChanged == false
+            && http.RequiredPermission()?.Verb is Verb.Update or Verb.Rollback;
         var entry = EntryOf(http, target, result, status);
         foreach (var part in target.Parts) // a request with several writes also gets an entry for each
         {
             var isDenied = part.Status == StatusCodes.Status403Forbidden;
+            if (isUnchanged && !isDenied)
+                continue;
             Append(entry with
             {
                 Namespace = IsInCallersNamespace(caller.In(part.Namespace), part.Permission) ? part.Namespace : "",
@@ -82,7 +87,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool s
                 Result = isDenied ? AuditEntry.Denied : AuditEntry.Ok, Status = part.Status,
             }, isRateLimited: isDenied);
         }
-        Append(entry, isRateLimited: isFailure);
+        if (!isUnchanged)
+            Append(entry, isRateLimited: isFailure);
 
         void Append(AuditEntry next, bool isRateLimited)
         {

@@ -26,6 +26,9 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
 
     public bool HasProposed { get; private set; }
 
+    /// <summary>Whether the request has changed the state; null if it has not tried to.</summary>
+    public bool? HasChanged { get; private set; }
+
     /// <summary>The request begins a backup, restore or move, which can still fail after the response.</summary>
     public bool StartsOperation { get; private set; }
 
@@ -59,6 +62,9 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
         if (Interlocked.Exchange(ref _isComplete, 1) == 0)
             record(this);
     }
+
+    /// <summary>A request may commit several times, and one change is enough.</summary>
+    public void OnCommit(bool hasChanged) => HasChanged = hasChanged || HasChanged == true;
 
     public void OnProposal(StateSnapshot state, ImmutableArray<Change> changes)
     {

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Quotas;
@@ -25,13 +26,17 @@ internal static class Proposals
         // A dry run must not appear in the metrics and traces of commits.
         return manager.IsDryRun
             ? manager.Proposer.ProposeAsync(transaction.ToCommand(), ct).AsTask()
-            : ProposeAsync(manager.Proposer, transaction, ct);
+            : ProposeToLogAsync(manager, transaction, ct);
     }
 
     /// <summary>For changes that have already passed admission on a scratch copy of the state.</summary>
     public static async Task<bool> TryProposeAsync(
-        this ManagerContext manager, Transaction transaction, CancellationToken ct) =>
-        (await ProposeAsync(manager.Proposer, transaction, ct)).Accepted;
+        this ManagerContext manager, Transaction transaction, CancellationToken ct)
+    {
+        manager.Audit?.OnCommit(hasChanged: false);
+        return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
+            || (await ProposeToLogAsync(manager, transaction, ct)).Accepted;
+    }
 
     /// <summary>Recomputes the changes from the latest state and retries until they are accepted.</summary>
     /// <param name="decide">returns no changes if there is nothing to do; may throw <see cref="ApiException"/></param>
@@ -87,6 +92,7 @@ internal static class Proposals
             : null;
         if (hasQuota)
             attempts = Math.Max(attempts, ContendedAttempts);
+        manager.Audit?.OnCommit(hasChanged: false);
         var subject = "";
         for (var attempt = 0; attempt < attempts; attempt++)
         {
@@ -109,9 +115,12 @@ internal static class Proposals
         throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
     }
 
-    private static async Task<Applied> ProposeAsync(IProposer proposer, Transaction transaction, CancellationToken ct)
+    private static async Task<Applied> ProposeToLogAsync(
+        ManagerContext manager, Transaction transaction, CancellationToken ct)
     {
-        var applied = await proposer.ProposeAsync(transaction, ct);
+        var before = manager.Store.Current;
+        var applied = await manager.Proposer.ProposeAsync(transaction, ct);
+        manager.Audit?.OnCommit(applied.Accepted && ChangeEffects.Any(before, transaction.Changes));
         return applied.Rejection is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }
             ? throw ApiException.Unavailable("the change was not applied because the leader changed. Try again")
             : applied;

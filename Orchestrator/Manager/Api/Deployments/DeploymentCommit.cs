@@ -79,9 +79,7 @@ internal sealed class DeploymentCommit
             if (RecordsRevisionIn(ns))
                 await RecordAsync(ns, revision with { Deployment = deployment }, oneShots, ct);
         }
-        var transaction = DryRun.Writes;
-        return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
-            || await _manager.TryProposeAsync(transaction, ct);
+        return await _manager.TryProposeAsync(DryRun.Writes, ct);
     }
 
     /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,

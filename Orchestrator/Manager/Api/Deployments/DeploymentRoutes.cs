@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
@@ -14,9 +15,19 @@ namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>A route that a deployment can use.</summary>
 /// <param name="Line">the method and path, for the audit log; <c>{name}</c> stands for the request's name</param>
-/// <param name="RunAsync">calls the operation that the route's handler also calls</param>
-internal sealed record DeploymentRoute(string Line, Permission Permission, Func<StagedCall, Task> RunAsync)
+/// <param name="Operation">calls the operation that the route's handler also calls</param>
+internal sealed record DeploymentRoute(string Line, Permission Permission, Func<StagedCall, Task> Operation)
 {
+    /// <summary>Marks an update that changes nothing, so that it gets no audit entry. A preview must not, because a
+    /// client would omit the request's body from its submission. Services are compared before their update.</summary>
+    public async Task RunAsync(StagedCall call)
+    {
+        var before = call.Manager.Store.Current;
+        await Operation(call);
+        call.Result.Skipped = call is { Manager.IsSubmission: true, Request.Action: not DeploymentRoutes.UpdateService }
+            && Permission.Verb == Verb.Update && !ChangeEffects.AnyBetween(before, call.Manager.Store.Current);
+    }
+
     /// <returns>null if the caller may use the route</returns>
     public ApiException? DenialOf(Caller caller) =>
         caller.Has(Permission) ? null : ApiException.Forbidden(caller.DenialMessage(Permission));

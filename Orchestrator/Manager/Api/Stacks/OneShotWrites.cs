@@ -44,8 +44,6 @@ internal static class OneShotWrites
             await write(dryRun.Manager);
             var plan = await StageAsync(dryRun, manager.Namespace, releaseOf(dryRun.Manager.State), ct);
             var transaction = dryRun.Writes;
-            if (transaction.Changes.IsEmpty)
-                return plan.Verdicts;
             manager.Audit?.OnProposal(manager.State, transaction.Changes);
             if (await manager.TryProposeAsync(transaction, ct))
                 return plan.Verdicts;

@@ -55,6 +55,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         var manager = context.RequireManager(http);
         var webhook = http.Features.GetRequiredFeature<DeployWebhook>();
         manager.Audit?.Name = manager.State.Service(webhook.ServiceId)?.Spec.Name;
+        manager.Audit?.OnCommit(hasChanged: false); // most calls find no new image, and commit nothing
         var body = await ReadBodyAsync(http);
         var spec = (manager.State.Service(webhook.ServiceId) ?? throw NotFound()).Spec;
         if (WarningIfIgnored(http, body, spec) is { } warning) // ignored calls do not use up the rate limit
