@@ -30,10 +30,16 @@ public static class DeploymentLifecycle
         // A new run has an outcome of its own, and so has the rollback that abandons it.
         if (changesRuns && (newest.HasSucceeded || newest.IsExternal || incoming.RollbackTo is not null))
             return Append(history.All, snapshot);
+        // A revision's success does not vouch for the failed services of another deployment.
+        if (newest.HasSucceeded && CoversMore(incoming, newest) && !new RollbackTargets(history.All).IsSafe(newest))
+            return Append(history.All, snapshot);
         // Deploying the same objects again replaces the newest revision instead of adding one.
         var redeployed = Redeployments.MergeIntoNewest(newest, snapshot);
         if (Redeployments.ChangesNothing(context, newest, redeployed))
             return (newest.Number, []);
+        // The outcome of single services must not replace that of the others.
+        if (newest.Deployment is { IsActive: false } && CoversMore(newest, incoming))
+            return Append(history.All, snapshot);
         var (number, changes) = Append(history.All.SkipLast(1), redeployed);
         // A concurrent deployment has not seen this one, and writes no revision that has ended. It writes a service.
         var services = newest.Deployment is { IsActive: true }
@@ -86,6 +92,9 @@ public static class DeploymentLifecycle
         }
         return new([], requeueAt);
     }
+
+    private static bool CoversMore(StackRevision revision, StackRevision other) =>
+        revision.Deployment!.Services.Except(other.Deployment?.Services ?? revision.Deployment.Services).Any();
 
     /// <summary>Two deployments conflict if they share a service. One that has objects left to prune conflicts with any
     /// later deployment, which may need those objects.</summary>

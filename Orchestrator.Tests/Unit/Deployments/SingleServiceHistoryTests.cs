@@ -1,0 +1,62 @@
+using Orchestrator.Control.Stacks;
+
+namespace Orchestrator.Tests.Unit.Deployments;
+
+/// <summary>A deployment of single services must not change what the history says about the other ones.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class SingleServiceHistoryTests
+{
+    private OneShotRig _rig = null!;
+
+    private StackRevisions History => new(_rig.State, "shop");
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _rig = await OneShotRig.StartAsync();
+        await _rig.DeployAsync(File(1));
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await _rig.DisposeAsync();
+
+    [Test]
+    public async Task An_unchanged_service_does_not_turn_the_failure_of_another_into_a_success()
+    {
+        _rig.Failing.Add("2");
+        await _rig.DeployAsync(File(2));
+        await DeployAsync("worker", File(2));
+        Assert.That(_rig.Outcomes, Is.EqualTo("Succeeded Failed Succeeded"));
+        await _rig.DeployAsync(File(3));
+        Assert.That(History.DefaultRollbackTarget, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task Its_success_does_not_cover_a_later_attempt_of_the_failed_services()
+    {
+        _rig.Slow.Add("2");
+        await _rig.DeployAsync(File(2));
+        await DeployAsync("worker", File(2).Replace("worker:1", "worker:2", StringComparison.Ordinal));
+        await _rig.DeployAsync(File(2).Replace("worker:1", "worker:2", StringComparison.Ordinal));
+        Assert.That(History.Newest!.HasSucceeded, Is.False);
+    }
+
+    [Test]
+    public async Task An_unchanged_service_adds_no_revision_after_a_success()
+    {
+        await DeployAsync("worker", File(1));
+        Assert.That(History.All.Single().Deployment!.Services, Has.Length.EqualTo(3));
+    }
+
+    private static string File(int version) => $$"""
+        services:
+          migrate: {image: 'app:{{version}}'}
+          web:
+            image: 'app:{{version}}'
+            depends_on: {migrate: {condition: service_completed_successfully} }
+          worker: {image: 'worker:1'}
+        """;
+
+    private Task<string> DeployAsync(string service, string file) =>
+        _rig.SucceedAsync($"stack deploy -d --resolve-image never shop {service}", file);
+}
