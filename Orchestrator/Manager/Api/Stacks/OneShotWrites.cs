@@ -22,6 +22,8 @@ internal static class OneShotWrites
             else if (!changes.IsEmpty)
                 dryRun.Apply(changes);
         }
+        if (RollbackWaits.For(dryRun.Start.In(ns), dryRun.State.In(ns), release, plan.Verdicts) is [_, ..] waits)
+            dryRun.Apply(waits);
         return plan;
     }
 
