@@ -18,7 +18,11 @@ internal static class DeploymentScenario
         cluster.MoreControllers.AddRange([() => new NetworkController(), () => new DeploymentController()]);
         var outcomes = new OutcomeChecker(cluster, model, effects);
         cluster.ProposalObservers.Add(outcomes.Proposed);
-        cluster.Observers.AddRange([model.Committed, outcomes.Committed, new TrafficChecker(model.Commands, effects).Committed]);
+        cluster.Observers.AddRange(
+        [
+            new ScopeChecker(model.Commands, effects).Committed, model.Committed, outcomes.Committed,
+            new TrafficChecker(model.Commands, effects).Committed,
+        ]);
         return pipelines;
     }
 }

@@ -1,15 +1,26 @@
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
 /// <summary>
-/// Overlapping deployments, rollbacks, direct updates, rotations, deploy webhooks and restores of one stack, with
-/// changes of leader. <c>SEED=n</c> runs one seed, and <c>SEEDS=count</c> adds the following ones.
+/// Overlapping deployments of a stack or of single services, rollbacks, direct updates, rotations, deploy webhooks and
+/// restores, with changes of leader. <c>SEED=n</c> runs one seed, and <c>SEEDS=count</c> adds the following ones.
 /// </summary>
 public sealed class DeploymentSimulationTests
 {
     private const int MaxSeeds = 100;
 
+    /// <summary>Enough to reach <see cref="CommandEffects"/> from any seed.</summary>
+    private const int ManySeeds = 50;
+
+    private static readonly string[] CommandEffects =
+    [
+        "single services with the migration", "single services without the migration",
+        "single service awaits the migration", "single services keep an orphan", "rollback --to: successful revision",
+        "rollback --to: unsuccessful revision",
+    ];
+
     private static readonly string[] Effects =
     [
+        .. CommandEffects, "rollback --to runs: failed revision",
         "Succeeded", "Failed", "Superseded", "external Succeeded", "pruned", "waited for a migration", "rolled back",
         "route moved", "old port kept", "rule held", "reset", "restored to before the last run",
         "restored to after the last run", "deployment runs: image", "deployment runs: settings", "deployment runs: files",
@@ -26,6 +37,8 @@ public sealed class DeploymentSimulationTests
         var count = TestScale.Choose(sample: 1, all: 20, longRun: 400);
         Run(SeedRuns.Selected ?? Enumerable.Range(1, count), effects);
         TestContext.Out.WriteLine(string.Join(", ", effects.Order().CountBy(effect => effect)));
+        if (SeedRuns.Selected?.Count() >= ManySeeds)
+            Assert.That(CommandEffects, Is.SubsetOf(effects), "accepted commands");
         if (SeedRuns.Selected is not null || TestScale.IsSample)
             return;
         // Any change of the product changes what a seed does, so a rare effect may need further seeds.

@@ -96,6 +96,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var secret = after.SecretNamed(Password)!.Id;
         switch (entry.Command)
         {
+            case Command.Deploy deploy when !deploy.Covers(Migration):
+                break;
             // It changes neither the migration nor a site, and has not seen the last request of a run, so it counts as the earlier command.
             case Command.Deploy or Command.RollBack or Command.Rotate when entry.DecidedAt < _runs.Permit?.Index
                 && !StateChanges.Written(before.Services, after.Services).Any(one => one.Spec.Name == Migration
@@ -106,7 +108,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 break;
             case Command.RollBack rollback:
                 var restored = rollback.Target.Services.Single(service => service.Spec.Name == Migration).Spec;
-                RollBack(change, Inputs.Of(restored) with { Secret = secret }, rollback.Target.HasSucceeded);
+                RollBack(change, Inputs.Of(restored) with { Secret = secret }, rollback.Target);
                 break;
             case Command.Rotate when _inputs is not null:
                 _inputs = _inputs with { Secret = secret };
@@ -131,6 +133,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         foreach (var site in SitesIn(after).Where(site => site.Revision != before.Service(site.Id)?.Revision))
             if (entry.Command is Command.RollBack && before.Service(site.Id) is null)
                 _rolledBack[site.Spec.Name] = Answer.Open; // it was created again, not updated
+            else if (entry.Command is Command.RollBack { Target.HasFailed: true } && _runs.Permit is not null)
+                _rolledBack[site.Spec.Name] = Answer.Open; // if the migration runs, it is updated as in a deployment
             else if (change.HasNewImage(site.Spec.Name))
                 _rolledBack[site.Spec.Name] = If(entry.Command is Command.RollBack);
             else if (entry.Command is Command.RollBack || _rolledBack.GetValueOrDefault(site.Spec.Name) == Answer.Yes)
@@ -189,8 +193,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             Decide(change, "webhook", [.. Triggers()]);
     }
 
-    /// <param name="hasSucceeded">of the target; if none has, a rollback returns to a superseded revision</param>
-    private void RollBack(Transition change, Inputs restored, bool hasSucceeded)
+    /// <param name="target">if none has succeeded, a rollback returns to a superseded revision by default</param>
+    private void RollBack(Transition change, Inputs restored, StackRevision target)
     {
         var keepsInputs = restored == _inputs;
         var isUnchanged = keepsInputs && SitesIn(change.After)
@@ -203,17 +207,27 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         _isHeld = !mayBeLast ? Answer.Yes
             : isLast && isUnchanged && hasSameFiles && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
         // The target's own run may still be waiting, and then continues.
-        var mayRun = !hasSucceeded && ((keepsInputs && isUnfinished)
-            || !_runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored)));
+        var mayRun = !target.HasSucceeded && ((keepsInputs && isUnfinished)
+            || !(target.HasFailed ? _runs.Recorded : _runs.All).Any(HasCompletedVersion));
+        // "Only a rollback --to a failed revision runs the one-shot, if that version has never completed."
+        var isDue = target.HasFailed && !_runs.All.Any(HasCompletedVersion) && !isUnfinished && !change.IsRace;
         _runs.Permit = mayRun ? new(change.After.Index, restored, _files, "rollback to an unsuccessful revision") : null;
         if (mayRun)
             _isHeld = Answer.Open;
         _awaiting.Clear();
         _awaitedByDeployment.Remove(NewestRevision(change.After).Number);
-        effects.Add(mayRun ? OpenAnswer : DefiniteAnswer);
+        if (isDue)
+        {
+            Require(change);
+            _awaitedByDeployment.Add(NewestRevision(change.After).Number, (_runs.Permit!, true));
+            effects.Add("rollback --to runs: failed revision");
+        }
+        effects.Add(mayRun && !isDue ? OpenAnswer : DefiniteAnswer);
         if (!mayRun && !isLast)
             effects.Add("rollback skips");
         cluster.Trace(() => $"model: rollback to {restored}, held: {_isHeld}");
+
+        bool HasCompletedVersion(MigrationRun run) => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored);
     }
 
     private void NoteAutomaticRollbacks(StateSnapshot before, StateSnapshot after)

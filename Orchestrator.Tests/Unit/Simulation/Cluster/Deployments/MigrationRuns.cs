@@ -83,6 +83,9 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<MigrationRun> All => _all;
 
+    /// <summary>The runs that the managers certainly remember. A waiting run has a record too.</summary>
+    public IEnumerable<MigrationRun> Recorded => _all.TakeLast(RecordedRuns - 1);
+
     public MigrationRun? Last => _all.LastOrDefault();
 
     /// <summary>The permit of the last command, until a command withdraws it.</summary>
@@ -103,7 +106,7 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
         var answer = _all.Skip(own).Where(run => run.HasCompleted || run.EndedAt is null)
             .Select(run => run.EndedAt is null ? Answer.Open : run.IsUndone).DefaultIfEmpty(Answer.Open).Min();
         var isRecorded = own >= Math.Max(0, _all.Count - (RecordedRuns - 1)); // a waiting run has a record too
-        return isRecorded || _all.TakeLast(RecordedRuns - 1).Any(run => run is { HasCompleted: true, IsUndone: Answer.No })
+        return isRecorded || Recorded.Any(run => run is { HasCompleted: true, IsUndone: Answer.No })
             ? answer
             : Answer.Open;
     }

@@ -23,6 +23,13 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     private readonly Dictionary<(string Key, ulong Version), StateSnapshot> _decidedOn = [];
 
     private readonly SortedDictionary<ulong, StackRevision> _revisions = [];
+
+    /// <summary>By revision: the services of all deployments that it stands for.</summary>
+    private readonly Dictionary<ulong, ImmutableHashSet<string>> _covered = [];
+
+    /// <summary>By revision: the services that one of its deployments has found ready.</summary>
+    private readonly Dictionary<ulong, ImmutableHashSet<string>> _proven = [];
+
     private readonly HashSet<string> _recordedImages = [];
 
     public void Proposed(StateSnapshot state, Transaction transaction)
@@ -34,10 +41,16 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
         var (earlier, revisions) = (before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions));
+        var command = model.Commands.Between(before, after)?.Command;
         foreach (var revision in StateChanges.Written(earlier, revisions))
-            Written(before, earlier.GetValueOrDefault(revision.Key), revision);
+            Written(before, earlier.GetValueOrDefault(revision.Key), revision, command);
         var active = revisions.Values.Where(one => one is { IsExternal: false, Deployment.IsActive: true }).ToList();
-        SafetyViolation.Unless(active.Count <= 1, OneAtATime, () => $"{active[0].Number} and {active[1].Number} are active");
+        // A deployment ends when a newer one covers one of its services, or overtakes its pruning.
+        foreach (var (older, newer) in active.SelectMany((one, index) => active.Skip(index + 1), ValueTuple.Create))
+            SafetyViolation.Unless(
+                older.Deployment!.Removals.IsEmpty
+                && !older.Deployment.Services.Intersect(newer.Deployment!.Services).Any(),
+                OneAtATime, () => $"{older.Number} and {newer.Number} are active");
         var requested = revisions.Values.LastOrDefault(one => !one.IsExternal);
         foreach (var service in StateChanges.Deleted(before.Services, after.Services))
         {
@@ -71,20 +84,32 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
 
     private static string ImageOf(ServiceSpec? spec) => spec?.Template.Container.Image ?? "";
 
-    private void Written(StateSnapshot before, StackRevision? old, StackRevision revision)
+    private void Written(StateSnapshot before, StackRevision? old, StackRevision revision, Command? command)
     {
         var deployment = revision.Deployment!;
+        // Further changes of other commands replace an external revision that is still rolling out.
+        var isReplaced = old is { IsExternal: true, Deployment.State: DeploymentState.Running }
+            && !HaveSameServices(old, revision);
+        var covered = _covered[revision.Number] =
+            (isReplaced ? [] : _covered.GetValueOrDefault(revision.Number, [])).Union(deployment.Services);
         _revisions[revision.Number] = revision;
         _recordedImages.UnionWith(revision.Services.Select(one => $"{one.Spec.Name} {ImageOf(one.Spec)}"));
         if (old is null && revision.RollbackTo is { } target)
-            CheckTarget(before, revision.Number, target);
+        {
+            if (command is Command.RollBack { NamesTarget: true, Target.Number: var named })
+                SafetyViolation.Unless(target == named, History, () => $"a rollback goes to {target}, not to {named}");
+            else
+                CheckTarget(before, revision.Number, target);
+        }
         if (old?.Deployment!.State != deployment.State)
             effects.Add($"{(revision.IsExternal ? "external " : "")}{deployment.State}");
         if (!BecomesReady(old, revision))
             return;
-        _succeeded.Add(revision.Number);
+        // A later deployment of other services does not turn a failure into a success.
+        var proven = _succeeded.Add(revision.Number) ? covered : [.. deployment.Services];
+        _proven[revision.Number] = _proven.GetValueOrDefault(revision.Number, []).Union(proven);
         var seen = old is null ? before : _decidedOn[(old.Key, old.Meta.Version)];
-        foreach (var recorded in revision.Services.Where(one => deployment.Services.Contains(one.Spec.Name)))
+        foreach (var recorded in revision.Services.Where(one => proven.Contains(one.Spec.Name)))
             CheckReady(seen, revision, recorded.Spec);
     }
 
@@ -139,11 +164,15 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     /// <summary>The revision has only rotated the external secret or repeated the migration, which no rollback undoes.</summary>
     private bool IsIrreversible(StackRevision earlier, StackRevision revision) =>
         (revision.IsExternal || (revision.RollbackTo is null && _succeeded.IsSupersetOf([earlier.Number, revision.Number])))
-        && earlier.Services.Select(one => Describe(one.Spec)).SequenceEqual(revision.Services.Select(one => Describe(one.Spec)));
+        && HaveSameServices(earlier, revision);
+
+    private static bool HaveSameServices(StackRevision first, StackRevision second) =>
+        first.Services.Select(one => Describe(one.Spec))
+            .SequenceEqual(second.Services.Select(one => Describe(one.Spec)));
 
     private bool HoldsFailedService(StackRevision revision) => revision.RollbackTo is null
-        && revision.Services.Select(one => one.Spec.Name).Except([StackVersion.Migration, .. revision.Deployment!.Services]).Any(name =>
-            _revisions.Values.LastOrDefault(one => one.Number < revision.Number && one.Deployment!.Services.Contains(name)) is { } last
+        && revision.Services.Select(one => one.Spec.Name).Except([StackVersion.Migration, .. _proven[revision.Number]]).Any(name =>
+            _revisions.Values.LastOrDefault(one => one.Number < revision.Number && _covered[one.Number].Contains(name)) is { } last
             && !_succeeded.Contains(last.Number));
 
     private static string Describe(ServiceSpec spec) =>

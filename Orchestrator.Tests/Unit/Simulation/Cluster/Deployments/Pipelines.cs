@@ -1,11 +1,12 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api;
-using Orchestrator.Manager.Api.Deployments;
-using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Deployments.Planning;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Sessions;
 using static Orchestrator.Tests.Unit.Simulation.Cluster.Deployments.StackVersion;
@@ -79,9 +80,9 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         _hasGoneBack = choice >= 24;
         switch (choice)
         {
-            case < 10: Deploy(NextVersion()); break;
-            case < 16: Deploy(Edited(), builds: OneIn(4)); break;
-            case 16: Deploy(Any([_last, .. _deployed])); break;
+            case < 10: DeployAllOrSome(NextVersion()); break;
+            case < 16: DeployAllOrSome(Edited(), builds: OneIn(4)); break;
+            case 16: DeployAllOrSome(Any([_last, .. _deployed])); break;
             case < 19: Rotate(); break;
             case < 21: CallWebhook(); break;
             case < 24: UpdateDirectly(); break;
@@ -113,29 +114,62 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         _ => _last,
     };
 
-    /// <summary>As <c>stack deploy --prune</c> and its route do.</summary>
-    public void Deploy(StackVersion version, bool builds = true)
+    /// <summary>One deployment in four names services. The first one creates the whole stack.</summary>
+    private void DeployAllOrSome(StackVersion version, bool builds = true)
+    {
+        string[] names = [version.Site, version.Site, Worker, .. version.Specs().Select(spec => spec.Name)];
+        var isWhole = State.ServiceNamed(Database) is null || !OneIn(4);
+        Deploy(version, builds, isWhole ? null : [.. cluster.Random.GetItems(names, Any(1, 1, 2)).Distinct()]);
+    }
+
+    /// <summary>As <c>stack deploy --prune STACK</c> does, or <c>stack deploy STACK SERVICE...</c>.</summary>
+    public void Deploy(StackVersion version, bool builds = true, IReadOnlyList<string>? only = null)
     {
         _deployed.Add(_last = version);
         var keepsImages = version.IsBuilt && !builds;
-        _api.Send("", $"stack deploy {(keepsImages ? "without a build " : "")}{version}", async manager =>
+        var text = $"stack deploy {string.Join(' ', only ?? ["--prune"])} {(keepsImages ? "without a build " : "")}";
+        _api.Send("", $"{text}{version}", manager =>
         {
-            if (manager.State.NetworkNamed(Network) is null)
-                await NetworkWrites.CreateAsync(manager, new NetworkSpec { Name = Network }, None);
-            var state = manager.State;
-            var specs = version.Specs(state.SecretNamed(Password)!.Id).Select(spec => keepsImages ? WithDeployedImage(state, spec) : spec).ToList();
-            var command = new Command.Deploy(specs.Single(spec => spec.Name == Migration), version.Site, version.Files, keepsImages);
-            var revision = new StackRevision
-            {
-                Stack = Stack,
-                BuiltImages = version.IsBuilt && builds ? [.. specs.Where(spec => spec.Name != Database).Select(spec => version.ImageOf(spec.Name))] : [],
-            };
-            ProjectFiles[] files = version.MountsFiles ? [new(ProjectFolder, "sql", $"content:{version.Files}")] : [];
-            var storing = StoreAsync(model.Commands.Marking(manager, () => command), specs, revision, files);
-            if (storing.IsCompletedSuccessfully && state.Index == State.Index) // it has proposed nothing
-                model.AcceptedUnchanged(command, state);
-            await storing;
+            var specs = version.Specs().Select(spec => keepsImages ? WithDeployedImage(manager.State, spec) : spec);
+            var command = new Command.Deploy([.. specs], version.Site, version.Files, keepsImages, only);
+            return SubmitAsync(manager, command, DocumentOf(version, command));
         });
+    }
+
+    private static DesiredStackDto DocumentOf(StackVersion version, Command.Deploy command)
+    {
+        var built = command.Specs.Select(spec => spec.Name)
+            .Where(name => version.IsBuilt && !command.KeepsImages && name != Database && command.Covers(name));
+        var labels = StringMap.Empty.Add(StackLabels.Namespace, Stack);
+        var desired = new DesiredNamespaceDto
+        {
+            Services = [.. command.Specs.Select(one => new DesiredServiceDto { Spec = ServiceSpecMapper.ToDto(one) })],
+            Networks = [new() { Name = Network, Spec = new() { Name = Network, Driver = "overlay", Labels = labels } }],
+            Secrets = [new() { Name = Password }],
+        };
+        ProjectFilesDto files = new() { Source = ProjectFolder, Name = "sql", Digest = $"content:{version.Files}" };
+        return new()
+        {
+            Namespaces = [desired], Only = command.Only, Prune = command.Only is null,
+            ResolveImages = StackImages.Never,
+            BuiltImages = built.Select(version.ImageOf).Distinct()
+                .ToDictionary(image => image, IReadOnlyList<string> (_) => []),
+            ProjectPaths = version.MountsFiles ? StringMap.Empty.Add(ProjectFolder, "./sql") : null,
+            ProjectFiles = version.MountsFiles ? [files] : null,
+        };
+    }
+
+    private async Task SubmitAsync(ManagerContext manager, Command.Deploy command, DesiredStackDto document)
+    {
+        StateSnapshot? unchanged = null; // the state of the last attempt, until it proposes
+        var marking = model.Commands.Marking(manager, () =>
+        {
+            unchanged = null;
+            return command;
+        });
+        await SimulatedPlanner.DeployAsync(marking, document, beginsAttempt: () => unchanged = manager.State);
+        if (unchanged?.Index == State.Index)
+            model.AcceptedUnchanged(command, unchanged);
     }
 
     private static ServiceSpec WithDeployedImage(StateSnapshot state, ServiceSpec spec)
@@ -145,51 +179,22 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         return spec.Name == Database ? spec : With(spec, container => container with { Image = kept.Image });
     }
 
-    private static async Task StoreAsync(ManagerContext manager, List<ServiceSpec> specs, StackRevision revision, ProjectFiles[] files)
+    private void RollBack()
     {
-        var commit = new DeploymentCommit(manager, Stack, [""]) { Files = files };
-        var pruned = manager.State.Services.Values.Select(one => one.Spec.Name).Except(specs.Select(spec => spec.Name));
-        List<DeploymentWrite> writes =
-        [
-            .. specs.Select(spec => new DeploymentWrite(spec.Name, scratch => WriteAsync(scratch, spec))),
-            .. pruned.Select(name => new DeploymentWrite(name, scratch => ServiceWrites.RemoveAsync(scratch, name, None))
-            {
-                Phase = DeploymentPhases.Prune, RemovedKind = StackChangeDto.Service,
-            }),
-        ];
-        var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };
-        if (await search.FindAsync(None) is null)
-            throw search.Rejections.Values.First();
-        await commit.TryStoreAsync(search, new Batch(writes, revision, specs), specs.ToLookup(_ => "", spec => spec.Name), None);
-    }
-
-    private sealed record Batch(IReadOnlyList<DeploymentWrite> Writes, StackRevision Revision, List<ServiceSpec> Specs) : IStackWrites
-    {
-        public IEnumerable<string> StackNamespaces => [""];
-
-        public ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections) =>
-            Specs.ToLookup(_ => "", spec => spec.Name);
-    }
-
-    private static Task WriteAsync(ManagerContext manager, ServiceSpec spec)
-    {
-        if (manager.State.ServiceNamed(spec.Name) is not { } old)
-            return ServiceWrites.CreateAsync(manager, spec, "", None);
-        spec = spec with { Template = spec.Template with { ForceUpdate = old.Spec.Template.ForceUpdate } };
-        return Inputs.Of(old.Spec) == Inputs.Of(spec) && old.Spec.Labels.SequenceEqual(spec.Labels) && old.Spec.Mode.Replicas == spec.Mode.Replicas
-            ? Task.CompletedTask
-            : ServiceWrites.UpdateAsync(manager, new(spec.Name, old.Meta.Version), spec, _ => "", None, isDeployment: true);
-    }
-
-    private void RollBack() => _api.Send("", "stack rollback", manager =>
-    {
-        StackRevision? target = null;
-        return RollbackOrder.SubmitAsync(model.Commands.Marking(manager, () => new Command.RollBack(target!)), Stack, state =>
+        var retained = new StackRevisions(State, Stack).All;
+        ulong? to = retained.Count > 0 && OneIn(3) ? Any([.. retained]).Number : null;
+        _api.Send("", to is null ? "stack rollback" : $"stack rollback --to {to}", manager =>
         {
-            var history = new StackRevisions(state, Stack);
-            return target = history.All.FirstOrDefault(one => one.Number == history.DefaultRollbackTarget) ?? throw ApiException.Bad("no earlier revision");
-        }, tags: null, None);
-    });
+            StackRevision? target = null;
+            var marking = model.Commands.Marking(manager, () => new Command.RollBack(target!, to is not null));
+            return RollbackOrder.SubmitAsync(marking, Stack, state =>
+            {
+                var history = new StackRevisions(state, Stack);
+                return target = history.All.FirstOrDefault(one => one.Number == (to ?? history.DefaultRollbackTarget))
+                    ?? throw ApiException.Bad("no such revision");
+            }, tags: null, None);
+        });
+    }
 
     private void UpdateDirectly() =>
         UpdateDirectly(Any(Worker, _last.Site), $"{Any(Images.Good, Images.Good, Images.Fails)}:direct{cluster.Time.Now}");

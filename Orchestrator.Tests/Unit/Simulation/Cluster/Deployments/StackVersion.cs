@@ -60,14 +60,14 @@ internal sealed record StackVersion(int Number)
 
     public string Fault { get; init; } = Images.Fails;
 
-    public IEnumerable<ServiceSpec> Specs(FileId password)
+    public IEnumerable<ServiceSpec> Specs()
     {
         var database = Spec(Database, replicas: 1);
         yield return With(database with { Update = null, Rollback = null }, container => container with
         {
             Mounts = [new() { Type = MountType.Volume, Source = DataVolume, Target = "/data" }],
         });
-        ImmutableArray<FileReference> secrets = [new() { Id = password, Name = Password, Target = Password }];
+        ImmutableArray<FileReference> secrets = [new() { Id = new(Password), Name = Password, Target = Password }];
         var migration = With(Spec(Migration, replicas: 1, $"SETTING={Setting}"), container => container with
         {
             Args = [Images.Ends], Secrets = secrets,
