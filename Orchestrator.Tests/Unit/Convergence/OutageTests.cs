@@ -191,7 +191,7 @@ public sealed class OutageTests
         On("GET /nodes/n1", Node);
         var ready = Web.Replace("pending", "ready", StringComparison.Ordinal);
         On("GET /services/web", Web, Web, Web, ready);
-        On("GET /services", line.Contains("stack deploy") ? "[]" : $"[{Web}]", $"[{Web}]", $"[{ready}]");
+        On("GET /services", $"[{Web}]", $"[{Web}]", $"[{ready}]");
         On("GET /tasks", Running, line.Contains("drain") || line.Contains("stack rm") ? "[]" : Running);
         On("GET /services/job", Job(""), Job(""), Job(""","EndedAt":"2026-11-20T18:00:00Z","Outcome":"complete" """));
         On("GET /swarm", "{}", """{"RootRotationInProgress":true}""", """{"TLSInfo":{"TrustRoot":"new"}}""");
@@ -201,6 +201,7 @@ public sealed class OutageTests
         On("GET /swarmnet/v1/volume-moves/m", """{"ID":"m"}""", """{"Phase":"completed","EndedAt":"2026-11-20T18:00:00Z"}""");
         On("GET /swarmnet/v1/volume-backups/data/runs", """[{"ID":"r"}]""", """[{"ID":"r","Phase":"succeeded","Snapshot":"s"}]""");
         On("POST /swarmnet/v1/explain/services", """{"Tasks":1,"Placed":1}""");
+        On("POST /swarmnet/v1/stacks/shop/deploy", """{"Namespaces":[{"Changes":[{"Kind":"service","Name":"shop_web","Action":"create"}]}]}""");
         On("POST /services/create", """{"ID":"web"}""");
         On("POST /swarmnet/v1/volumes/data/move", """{"ID":"m"}""");
         On("POST /swarmnet/v1/volume-backups/data/runs", """{"Runs":[{"ID":"r"}]}""");

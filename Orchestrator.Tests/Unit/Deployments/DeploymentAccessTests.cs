@@ -12,6 +12,7 @@ namespace Orchestrator.Tests.Unit.Deployments;
 public sealed class DeploymentAccessTests
 {
     private const string Route = "/swarmnet/v1/deployments";
+    private const string Stack = "/swarmnet/v1/stacks/shop";
     private const string Policy =
         """{"Repository":{"Location":"s3:https://s3.test/b","PasswordSecret":"restic","AccessKeySecret":"restic","SecretKeySecret":"restic"},"Schedule":"@daily"}""";
 
@@ -100,6 +101,72 @@ public sealed class DeploymentAccessTests
     }
 
     [Test]
+    [Category("Slow")]
+    public async Task A_desired_stack_has_the_status_effect_and_audit_entry_of_the_route_of_its_change(
+        [Values("admin", "operator", "deployer:blue", "releaser:blue", "reviewer:blue", "viewer:blue")] string role)
+    {
+        // These roles admit the enclosing request, and let the planner read.
+        var user = await Host.CreateUserAsync("ann", role, "releaser:default", role == "viewer:blue" ? "viewer:default" : "viewer:blue");
+        Expect(200, await Host.PostAsync("/ns/blue/swarmnet/v1/stacks/shop/deploy", Desired(Owned("Secrets", "YQ=="), Owned("Configs", "YQ=="))));
+        (string Part, Request Request)[] changes =
+        [
+            ("\"Quota\":{\"Tasks\":50}", Named("update namespace")),
+            ($"\"Networks\":[{{\"Name\":\"back\",\"Spec\":{Named("create network").Body}}}]", Named("create network")),
+            .. from kind in (string[])["Secret", "Config"]
+               let name = kind.ToLowerInvariant()
+               from change in (ValueTuple<string, Request>[])
+               [
+                   ($"\"{kind}s\":[{{\"Name\":\"new\",\"Spec\":{Named($"create {name}").Body}}}]", Named($"create {name}")),
+                   (Owned($"{kind}s", "Yg=="), new($"rotate {name}", "own", $"POST /{name}s/own/versions", """{"Data":"Yg=="}""")),
+                   Removal(name, "old"),
+               ]
+               select change,
+            ($"\"ServiceNames\":[{{\"Spec\":{NameSpec("new", "a.test")}}}]", Named("create service-name")),
+            Removal("service-name", "old"),
+            ($"\"Services\":[{{\"Spec\":{Spec("new")}}}]", Named("create service")),
+            ($"\"Services\":[{{\"Spec\":{Spec("shop_old")}}}]", Named("update service")),
+            Removal("service", "shop_old"),
+        ];
+        foreach (var (part, request) in changes)
+        {
+            var direct = await ObserveAsync(() => SendAsync(user, request));
+            var planned = await ObserveAsync(async () => (await user.PostAsync($"/ns/default{Stack}/deploy", Desired(part))).Status);
+            Assert.That((planned.Status, planned.State), Is.EqualTo((direct.Status, direct.State)), request.Action);
+            if (direct.Status == 200)
+                Assert.That(planned.Audit, Is.EqualTo(direct.Audit), request.Action);
+        }
+
+        static Request Named(string action) => Requests.Single(request => request.Action == action);
+
+        static (string, Request) Removal(string kind, string name) =>
+            ($"\"Removals\":[{{\"Kind\":\"{kind}\",\"Name\":\"{name}\"}}]", Named($"remove {kind}"));
+    }
+
+    [Test]
+    public async Task A_desired_stack_reveals_nothing_of_another_namespace([Values("plan", "deploy")] string verb)
+    {
+        var user = await Host.CreateUserAsync("ann", "deployer:default");
+        var before = Host.State.Index;
+        foreach (var part in (string[])[$"\"Services\":[{{\"Spec\":{Spec("shop_web")}}}]", Owned("Secrets", "YQ==")])
+        {
+            var absent = await user.PostAsync($"{Stack}/{verb}", Desired(part).Replace("blue", "void", StringComparison.Ordinal));
+            var present = await user.PostAsync($"{Stack}/{verb}", Desired(part));
+            Assert.That((present.Status, present.Body.Replace("blue", "void", StringComparison.Ordinal)), Is.EqualTo((404, absent.Body)));
+        }
+        Assert.That(Host.State.Index, Is.EqualTo(before));
+        Assert.That((await user.GetAsync("/swarmnet/v1/manifest-state?namespace=blue")).Json["Namespaces"]!.AsArray(), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_preview_cannot_test_a_guess_of_a_secret([Values("YQ==", "Yg==")] string guess)
+    {
+        Expect(200, await Host.PostAsync($"/ns/blue{Stack}/deploy", Desired(Owned("Secrets", "YQ=="))));
+        var user = await Host.CreateUserAsync("ann", "viewer:blue", "reviewer:blue");
+        var response = Expect(403, await user.PostAsync($"/ns/blue{Stack}/plan", Desired(Owned("Secrets", guess))));
+        Assert.That(response.Message, Does.Contain("update secret"));
+    }
+
+    [Test]
     public async Task A_backup_policy_without_a_name_is_not_that_of_the_cluster()
     {
         var user = await Host.CreateUserAsync("ann", "deployer:blue", "releaser:default");
@@ -150,6 +217,12 @@ public sealed class DeploymentAccessTests
 
     private static string NameSpec(string name, string target) => $$"""{"Name":"{{name}}","Network":"shop_default","ExternalName":"{{target}}"}""";
 
+    private static string Desired(params string[] parts) =>
+        $$"""{"ResolveImages":"never","Namespaces":[{"Name":"blue",{{string.Join(',', parts)}} }]}""";
+
+    private static string Owned(string list, string data) =>
+        $$"""  "{{list}}":[{"Name":"own","Spec":{"Name":"own","Data":"{{data}}","Labels":{"com.docker.stack.namespace":"shop"} } }]""";
+
     private static string InBlue(string path) => $"/ns/blue{path}";
 
     /// <returns>the status of the last request</returns>
@@ -176,7 +249,7 @@ public sealed class DeploymentAccessTests
         var status = await send();
         await Host.CompleteDeploymentsAsync();
         var entries = Expect(200, await Host.GetAsync("/swarmnet/v1/audit")).Json["Entries"]!.AsArray()
-            .Where(entry => !((string)entry!["Request"]!).EndsWith(Route, StringComparison.Ordinal))
+            .Where(entry => ((string)entry!["Request"]!).Split('/')[^1] is not ("deployments" or "deploy"))
             .Select(entry => $"{entry!["User"]} {entry["Namespace"]} {entry["Action"]} {entry["Result"]}");
         var state = Host.State;
         string[] objects =

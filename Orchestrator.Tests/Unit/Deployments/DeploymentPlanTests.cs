@@ -43,40 +43,36 @@ public sealed class DeploymentPlanTests
     }
 
     [Test]
-    public async Task A_service_that_changes_between_validation_and_submission_is_compared_again()
+    public async Task A_service_that_changes_between_planning_and_commit_is_compared_again()
     {
         await _rig.OkAsync(Deploy, Compose("web:"));
-        _rig.Intercept = (request, send) =>
+        _rig.Host.Proposer.Meanwhile = () =>
         {
-            if (request.RequestUri!.AbsolutePath.EndsWith("/deployments", StringComparison.Ordinal))
-            {
-                _rig.Intercept = null;
-                _rig.OkAsync("service scale -d shop_web=3").GetAwaiter().GetResult();
-            }
-            return send();
+            var stored = _rig.Host.State.Services.Values.Single();
+            var scaled = stored.Spec with { Mode = stored.Spec.Mode with { Replicas = 3 } };
+            return Transaction.Of([.. Revisions.Revise(_rig.Host.State, stored, scaled, DateTimeOffset.UnixEpoch)]);
         };
-        await _rig.OkAsync(Deploy, Compose("web: deploy: { replicas: 1 }"));
-        var web = _rig.Host.State.Services.Values.Single();
+        await _rig.OkAsync(Deploy, Compose("web: deploy: { replicas: 1 }", "other:"));
+        var web = _rig.Host.State.In("blue").ServiceNamed("shop_web")!;
         Assert.That((web.Revision, web.Spec.Mode.Replicas), Is.EqualTo((3, 1)));
     }
 
     [Test]
-    public async Task A_service_grows_after_another_has_shrunk_and_pruning_is_last([Values] bool isTooLarge)
+    public async Task A_service_grows_after_another_has_shrunk_and_pruning_is_last()
     {
-        _rig.IsTooLarge = isTooLarge;
         await _rig.OkAsync(Deploy, Compose("a:", "b: deploy: { replicas: 4 }", "old:"));
         Assert.That(await _rig.OkAsync(Deploy, Compose("a: deploy: { replicas: 4 }", "b:")),
             Is.EqualTo((string[])["Updating service shop_b", "Updating service shop_a", "Removing service shop_old"]));
     }
 
     [Test]
-    public async Task A_very_large_deployment_may_have_labels_that_need_new_objects()
+    public async Task A_deployment_may_have_labels_that_need_new_objects()
     {
-        _rig.IsTooLarge = true;
         await _rig.OkAsync(Deploy, Compose($"old: {Site}", "api: deploy: { labels: { swarmnet.http.port: '80' } }"));
         var file = Compose("new: deploy: { labels: { swarmnet.domain: a.test, swarmnet.domain.certificate: pem } }")
             + $"secrets: {{ pem: {{ content: \"{TestAuthority.Bundle("a.test").ReplaceLineEndings("\\n")}\" }} }}";
         Assert.That(await _rig.OkAsync(Deploy, file), Has.Member("Creating service shop_new"));
+        await _rig.Host.CompleteDeploymentsAsync();
         await _rig.OkAsync(Diff, file);
     }
 

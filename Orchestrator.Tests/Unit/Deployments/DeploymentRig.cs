@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
 using Orchestrator.Client.CommandLine;
@@ -30,17 +29,11 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
 
     public Func<CliContext, CliContext> Customize { get; set; } = context => context;
 
-    /// <summary>Deployments exceed the size of a request, so no manager validates them as a whole.</summary>
-    public bool IsTooLarge { get; set; }
-
-    /// <summary>Every submission is too large, so the client sends its changes one by one.</summary>
-    private bool IsStepwise { get; init; }
-
-    public static async Task<DeploymentRig> StartAsync(string quota = "{}", bool isStepwise = false)
+    public static async Task<DeploymentRig> StartAsync(string quota = "{}")
     {
         var host = await ApiHost.StartManagerAsync();
         await host.CreateNamespaceAsync("blue", quota);
-        return new(host) { IsStepwise = isStepwise };
+        return new(host);
     }
 
     /// <param name="services">such as <c>web: ports: [80]</c></param>
@@ -87,8 +80,6 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
     {
         protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (rig.IsStepwise && request.RequestUri!.AbsolutePath.EndsWith("/v1/deployments", StringComparison.Ordinal))
-                return new(HttpStatusCode.RequestEntityTooLarge) { Content = new StringContent("""{"message":"too large"}""") };
             if (rig.User is { } user)
                 request.Headers.Add(ApiAuthenticator.TokenHeader, user.Token);
             return rig.Intercept?.Invoke(request, () => base.Send(request, cancellationToken)) ?? base.Send(request, cancellationToken);

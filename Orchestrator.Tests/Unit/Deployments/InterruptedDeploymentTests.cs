@@ -11,19 +11,18 @@ public sealed class InterruptedDeploymentTests
     [Test]
     [Category("Slow")]
     public async Task The_same_command_completes_it(
-        [Values("compose", "manifests", "apply")] string kind, [Values] bool losesLeader, [Values] bool isStepwise)
+        [Values("compose", "manifests", "apply")] string kind, [Values] bool losesLeader)
     {
         var (before, after) = kind == "compose" ? ComposeFiles() : Manifests();
         var command = kind == "apply" ? Apply : Deploy;
         var results = new List<string[]>();
-        var stride = isStepwise ? TestScale.Choose(sample: 4, all: 1, longRun: 1) : 1;
         for (var isInterrupted = true; isInterrupted;)
         {
-            await using var rig = await DeploymentRig.StartAsync("""{"Tasks":6}""", isStepwise);
+            await using var rig = await DeploymentRig.StartAsync("""{"Tasks":6}""");
             await rig.OkAsync(command, before);
             var start = rig.Objects();
             var manager = rig.Host.Context.Manager!;
-            var failure = new Failure(rig.Host.Proposer, results.Count * stride);
+            var failure = new Failure(rig.Host.Proposer, results.Count);
             if (losesLeader)
                 rig.Host.Context.Manager = manager with { Proposer = failure };
             else
@@ -36,22 +35,17 @@ public sealed class InterruptedDeploymentTests
             var interrupted = rig.Objects();
             if (isInterrupted)
                 await rig.OkAsync(command, after);
-            if (!isStepwise)
-            {
-                Assert.That(interrupted, Is.EqualTo(start).Or.EqualTo(rig.Objects()), "all or nothing is stored");
-                await rig.Host.CompleteDeploymentsAsync();
-            }
+            Assert.That(interrupted, Is.EqualTo(start).Or.EqualTo(rig.Objects()), "all or nothing is stored");
+            await rig.Host.CompleteDeploymentsAsync();
             results.Add(rig.Objects());
-            var completed = rig.Host.State;
             await rig.OkAsync(command, after);
             Assert.That(rig.Objects(), Is.EqualTo(results[^1]), $"interruption {results.Count}");
-            Assert.That(!isStepwise || ReferenceEquals(rig.Host.State, completed));
         }
-        Assert.That(results, Has.Count.GreaterThan(isStepwise ? 8 / stride : 1).And.All.EqualTo(results[^1]));
+        Assert.That(results, Has.Count.GreaterThan(1).And.All.EqualTo(results[^1]));
     }
 
     [Test]
-    public async Task An_election_counts_towards_the_timeout_of_a_stepwise_rollback()
+    public async Task An_election_counts_towards_the_timeout_of_a_rollback()
     {
         await using var rig = await DeploymentRig.StartAsync();
         foreach (var image in (string[])["app:1", "app:2"])
@@ -65,7 +59,7 @@ public sealed class InterruptedDeploymentTests
         {
             if (!request.RequestUri!.AbsolutePath.EndsWith("/rollback", StringComparison.Ordinal))
                 return send();
-            return ++attempts <= 3 ? Refusal(500, "no_leader") : Refusal(413, "too_large");
+            return ++attempts <= 3 ? Refusal(500, "no_leader") : send();
         };
         var outcome = await rig.RunAsync("stack rollback --timeout 10s shop");
         Assert.That(outcome.Error, Does.Contain("not converged within 7s"));

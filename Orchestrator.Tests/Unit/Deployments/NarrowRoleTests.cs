@@ -9,6 +9,7 @@ namespace Orchestrator.Tests.Unit.Deployments;
 public sealed class NarrowRoleTests
 {
     private const string Route = "/swarmnet/v1/deployments";
+    private const string Stack = "/swarmnet/v1/stacks/shop";
     private const string Secret = "{ apiVersion: v1, kind: Secret, metadata: { name: db }, stringData: { password: a } }";
 
     private readonly List<string> _writes = [];
@@ -29,7 +30,7 @@ public sealed class NarrowRoleTests
     {
         await SignInAsync("create:secret", "create:config");
         await _rig.OkAsync(Apply, Secret);
-        Assert.That(_writes, Is.EqualTo((string[])[$"POST {Route}/plan 200", $"POST {Route} 200"]));
+        Assert.That(_writes, Is.EqualTo((string[])["POST /swarmnet/v1/stacks/applied/deploy 200"]));
         Assert.That(_rig.Host.State.Secrets, Has.Count.EqualTo(1));
     }
 
@@ -48,14 +49,14 @@ public sealed class NarrowRoleTests
     {
         await SignInAsync("plan:service", "create:service", "create:network");
         await _rig.OkAsync(Deploy, Compose("web:"));
-        Assert.That(_writes, Is.EqualTo((string[])[$"POST {Route}/plan 200", $"POST {Route} 200"]));
+        Assert.That(_writes, Is.EqualTo((string[])[$"POST {Stack}/deploy 200"]));
         Assert.That(_rig.Host.State.Services, Has.Count.EqualTo(1));
     }
 
     [Test]
-    public async Task A_denied_batch_is_an_error([Values(Route, $"{Route}/plan")] string denied)
+    public async Task A_denied_deployment_is_an_error()
     {
-        _rig.Intercept = (request, send) => request.RequestUri!.AbsolutePath.EndsWith(denied, StringComparison.Ordinal)
+        _rig.Intercept = (request, send) => request.RequestUri!.AbsolutePath.EndsWith("/deploy", StringComparison.Ordinal)
             ? Json(HttpStatusCode.Forbidden, """{"message":"denied by a proxy"}""")
             : send();
         var before = _rig.Host.State;
@@ -65,7 +66,7 @@ public sealed class NarrowRoleTests
     }
 
     [Test]
-    public async Task A_role_without_any_permission_of_a_request_is_denied([Values(Route, $"{Route}/plan")] string path)
+    public async Task A_role_without_any_permission_of_a_request_is_denied([Values(Route, $"{Route}/plan", $"{Stack}/plan", $"{Stack}/deploy")] string path)
     {
         var viewer = await _rig.Host.CreateUserAsync("ann", "viewer:blue");
         Expect(403, await viewer.PostAsync(path, """{"Stack":"shop"}"""));

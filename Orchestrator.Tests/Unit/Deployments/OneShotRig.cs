@@ -49,9 +49,6 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
         return new(backups, commands);
     }
 
-    /// <summary>From now on, deployments and rollbacks exceed one log entry, and are sent step by step.</summary>
-    public void RefuseBatches() => commands.IsTooLarge = StepwiseDeployments.IsBatch;
-
     /// <summary>Runs the command, and then the cluster.</summary>
     public async Task<CliOutcome> RunAsync(string line, string file = "")
     {

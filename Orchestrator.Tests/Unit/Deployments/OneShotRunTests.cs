@@ -473,19 +473,6 @@ public sealed class OneShotRunTests(string mode)
         Assert.That(_rig.Runs, Is.EqualTo("1 2"));
     }
 
-    [Test]
-    public async Task Changes_that_are_sent_step_by_step_follow_the_same_rule()
-    {
-        await _rig.DeployAsync(Built(1));
-        _rig.RefuseBatches();
-        _rig.Failing.Add("2");
-        Assert.That(await _rig.DeployAsync(Built(2)), Does.Contain("sent one by one"));
-        Assert.That(await _rig.DeployAsync(Built(2)), Does.Contain("its last run did not complete"));
-        await _rig.SucceedAsync(RollBack);
-        Assert.That(await _rig.DeployAsync(Kept("new")), Does.Contain("keeps an older image"));
-        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2 2", "1")));
-    }
-
     [TestCase("sha256:a", -1, false, ExpectedResult = null)]
     [TestCase("sha256:b", -1, false, ExpectedResult = "the project files in ./sql have changed")]
     [TestCase("sha256:b", -1, true, ExpectedResult = null, Description = "the one-shot has written them")]

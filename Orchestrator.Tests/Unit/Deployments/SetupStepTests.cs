@@ -18,10 +18,8 @@ public sealed class SetupStepTests
     public async Task StopAsync() => await _rig.DisposeAsync();
 
     [Test]
-    public async Task A_first_run_that_exits_with_0_finishes_the_service([Values] bool isStepwise)
+    public async Task A_first_run_that_exits_with_0_finishes_the_service()
     {
-        if (isStepwise)
-            _rig.RefuseBatches();
         await DeployAsync(1);
         Assert.That(_rig.Runs, Is.EqualTo("1"));
         Assert.That(await _rig.SucceedAsync("service ls"), Does.Match("shop_migrate .* completed\n"));

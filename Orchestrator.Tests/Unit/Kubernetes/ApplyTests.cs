@@ -209,7 +209,7 @@ public sealed class ApplyTests
         var name = cluster.State.Configs.Values.Single().Name;
         await cluster.OkAsync("delete sa a");
         await cluster.OkAsync($"config create {name} -", "taken");
-        await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", Claim + Object("ServiceAccount", "a"));
+        await cluster.RefusedAsync(ExitCode.NotFound, "apply -f -", Claim + Object("ServiceAccount", "a"));
     }
 
     [Test]

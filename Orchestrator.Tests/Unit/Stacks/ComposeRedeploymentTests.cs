@@ -59,41 +59,6 @@ public sealed class ComposeRedeploymentTests
         Assert.That(outcome.Error, Does.Contain("Warning: service other can no longer use the dependency shop_web"));
     }
 
-    [TestCase("depends_on: [cache]", "", true)]
-    [TestCase("environment: ['URL=redis://cache:6379']", "", true)]
-    [TestCase("environment: [MODE=nocache]", "", false)]
-    [TestCase("depends_on: [cache]", "ports: [{target: 1, published: 81, mode: host}]", false)]
-    [TestCase("depends_on: [cache]", "deploy: {resources: {reservations: {memory: 1g}}}", false)]
-    public async Task A_service_that_the_old_version_uses_is_pruned_after_the_update(string app, string cache, bool stays)
-    {
-        _cluster.Host.RefuseBatches();
-        await _cluster.OkAsync(Deploy, Compose($"app: {app}", $"cache: {cache}"));
-        var task = await AddTaskAsync("shop_app", TaskState.Running);
-        var file = Compose("app: image: 'app:2', deploy: {replicas: 0}");
-        for (var attempt = 0; attempt < 2; attempt++)
-        {
-            Assert.That((await _cluster.RunAsync(DeployAndWait, file)).ExitCode, Is.EqualTo(ExitCode.NotConverged));
-            Assert.That(_cluster.State.ServiceNamed("shop_cache") is not null, Is.EqualTo(stays));
-        }
-        await _cluster.Host.ApplyAsync(Change.Delete(task));
-        await _cluster.CompleteUpdateAsync("shop_app");
-        await _cluster.OkAsync(DeployAndWait.Replace("1s", "1h", StringComparison.Ordinal), file);
-        Assert.That(_cluster.State.ServiceNamed("shop_cache"), Is.Null);
-        Assert.That(await _cluster.OkAsync("stack rollback -d shop"), Does.Contain("to revision 1"));
-    }
-
-    [Test]
-    public async Task A_rollback_keeps_an_added_service_until_its_users_are_replaced()
-    {
-        _cluster.Host.RefuseBatches();
-        await _cluster.OkAsync(Deploy, Compose("app: deploy: {replicas: 0}"));
-        await _cluster.OkAsync(Deploy, Compose("app: image: 'app:2', depends_on: [cache]", "cache:"));
-        await _cluster.RunAsync("stack rollback --timeout 1s shop");
-        Assert.That(_cluster.State.ServiceNamed("shop_cache"), Is.Not.Null);
-        await _cluster.CompleteUpdateAsync("shop_app");
-        Assert.That(await _cluster.OkAsync("stack rollback shop"), Does.Contain("Removing service shop_cache"));
-    }
-
     [Test]
     public async Task A_renamed_database_does_not_start_beside_its_predecessor([Values("data", "/srv/db")] string source)
     {
@@ -157,7 +122,7 @@ public sealed class ComposeRedeploymentTests
 
     [TestCase("compose", "", true)]
     [TestCase("compose", "--prune", false)]
-    [TestCase("swarm", "", false)]
+    [TestCase("swarm", "", true)]
     public async Task A_service_that_left_the_file_is_named(string semantics, string flag, bool isNamed)
     {
         var key = $"x-swarmnet-semantics: {semantics}\n";

@@ -59,28 +59,14 @@ public sealed class StackHistoryTests
     }
 
     [Test]
-    [Category("Slow")]
-    public async Task The_same_command_completes_an_interrupted_rollback([Range(1, 6)] int writes)
+    public async Task An_interrupted_client_that_sends_single_requests_leaves_no_target([Values] bool isRepeated)
     {
-        _cluster.Host.RefuseBatches();
-        await DeployAsync(1, 2);
-        await InterruptAsync(writes, Rollback);
-        await _cluster.OkAsync(Rollback);
-        await _cluster.Host.CompleteDeploymentsAsync();
-        AssertVersion(1);
-        Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 deployed, 3 deployed"));
-    }
-
-    [Test]
-    [Category("Slow")]
-    public async Task An_interrupted_deployment_is_never_the_target([Values(4, 7)] int writes, [Values] bool isRepeated)
-    {
-        _cluster.Host.RefuseBatches();
         await DeployAsync(1);
-        await InterruptAsync(writes, Deploy, Compose(2));
+        Expect(200, await _cluster.Host.PostAsync($"{Route}/begin?rollback=0", ""));
+        await _cluster.OkAsync("service update -d --no-resolve-image --image web:2 shop_web");
         Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 unfinished"));
         if (isRepeated)
-            await DeployAsync(2);
+            Expect(200, await _cluster.Host.PostAsync($"{Route}/finish?rollback=0", ""));
         await _cluster.OkAsync(Rollback);
         await _cluster.Host.CompleteDeploymentsAsync();
         AssertVersion(1);
@@ -235,13 +221,13 @@ public sealed class StackHistoryTests
     [Test]
     public async Task The_history_goes_with_the_last_object_or_with_the_namespace()
     {
-        _cluster.Host.RefuseBatches();
         await _cluster.OkAsync(Deploy, "services: { web: { image: web:1 } }");
+        await _cluster.Host.CompleteDeploymentsAsync();
         await _cluster.OkAsync("service rm shop_web");
         Assert.That(State.All(StoredKinds.StackRevisions), Is.Not.Empty);
         await _cluster.OkAsync("network rm shop_default");
         await _cluster.Host.CreateNamespaceAsync("blue");
-        await InterruptAsync(1, $"-n blue {Deploy}", Compose(1));
+        Expect(200, await _cluster.Host.PostAsync($"/ns/blue{Route}/begin?rollback=0", ""));
         await _cluster.OkAsync("namespace rm blue");
         Assert.That(State.All(StoredKinds.StackRevisions), Is.Empty);
     }
@@ -323,22 +309,4 @@ public sealed class StackHistoryTests
     private async Task<string> StatusesAsync() => string.Join(", ", JsonNode
         .Parse(await _cluster.OkAsync("stack history --format json shop"))!.AsArray()
         .Select(revision => $"{revision!["Number"]} {revision["Status"]}"));
-
-    /// <summary>Runs a command of which the log accepts only the first writes.</summary>
-    private async Task InterruptAsync(int writes, string line, string input = "")
-    {
-        var proposer = _cluster.Host.Proposer;
-        proposer.Meanwhile = Count;
-        Assert.That((await _cluster.RunAsync(line, input)).ExitCode, Is.Not.Zero);
-        proposer.Refusal = null;
-
-        Transaction? Count()
-        {
-            if (--writes > 0)
-                proposer.Meanwhile = Count;
-            else
-                proposer.Refusal = new Rejection(RefusalKind.Stale, "the log");
-            return null;
-        }
-    }
 }

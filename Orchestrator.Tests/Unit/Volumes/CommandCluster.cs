@@ -36,9 +36,6 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     /// <summary>False if <see cref="ChangeClient"/> sets a fixed address.</summary>
     public bool NamesHost { get; set; } = true;
 
-    /// <summary>Selects the transactions that exceed one log entry.</summary>
-    public Func<Transaction, bool> IsTooLarge { get; set; } = _ => false;
-
     public static Task<CommandCluster> StartAsync() => StartAsync(new VolumeCluster());
 
     public static async Task<CommandCluster> StartAsync(VolumeCluster cluster)
@@ -111,8 +108,6 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {
         var transaction = RecordSerializer.Deserialize<Transaction>(command);
-        if (IsTooLarge(transaction))
-            throw new ProposalException(ProposalFailure.TooLarge, "too large");
         var applied = cluster.Plane.Propose(transaction);
         AfterWrite();
         return new(applied);

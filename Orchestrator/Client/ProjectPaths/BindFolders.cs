@@ -10,7 +10,8 @@ internal static class BindFolders
         cli.Address.SocketPath is null || project is not { Drained: false } ? [] :
         [
             .. plan.LocalFolders.Where(folder => Mounts(plan.Services.Select(service => service.Spec), folder)
-                && !Mounts(project.Services.Select(service => service.Spec), folder) && !cli.Context.PathExists(folder)),
+                && !Mounts(project.Services.Select(service => service.Spec), folder)
+                && !cli.Context.PathExists(folder)),
         ];
 
     public static void Create(Invocation cli, List<string> folders, IEnumerable<BoundPathDto> remotePaths)

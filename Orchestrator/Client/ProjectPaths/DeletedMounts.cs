@@ -8,7 +8,8 @@ internal static class DeletedMounts
 {
     private const string Suffix = "//deleted";
 
-    public static void Warn(Invocation cli, IEnumerable<ServiceSpecDto> unchanged, IReadOnlyDictionary<string, string> paths)
+    public static void Warn(
+        Invocation cli, IEnumerable<ServiceSpecDto> unchanged, IReadOnlyDictionary<string, string> paths)
     {
         var mounts = (
             from spec in unchanged

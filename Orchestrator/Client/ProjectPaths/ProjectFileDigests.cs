@@ -16,8 +16,10 @@ internal sealed class ProjectFileDigests(CliContext host, StackPlan plan, List<M
         CliContext host, bool isOnNode, StackPlan plan, IEnumerable<ServiceDto> deployed, CancellationToken ct)
     {
         var oneShots = plan.Services.SelectMany(service => WritePrerequisites.AwaitedJobs(service.Spec.Labels))
-            .Concat(deployed.Where(service => service.OneShot is not null).Select(service => service.Spec.Name)).ToHashSet();
-        var mounts = plan.Services.SelectMany(service => service.Spec.Mounts(), (service, mount) => (service.Spec, mount))
+            .Concat(deployed.Where(service => service.OneShot is not null).Select(service => service.Spec.Name))
+            .ToHashSet();
+        var mounts =
+            plan.Services.SelectMany(service => service.Spec.Mounts(), (service, mount) => (service.Spec, mount))
             .Where(use => plan.ProjectPaths.ContainsKey(use.mount.Source ?? ""))
             .ToLookup(use => IsOneShot(use.Spec), use => use.mount);
         var digests = new ProjectFileDigests(host, plan, [.. mounts[false]]);
@@ -31,7 +33,8 @@ internal sealed class ProjectFileDigests(CliContext host, StackPlan plan, List<M
         }
         return paths;
 
-        bool IsOneShot(ServiceSpecDto spec) => oneShots.Contains(spec.Name) || ServiceOptions.DeclareOneShot(spec.Labels);
+        bool IsOneShot(ServiceSpecDto spec) =>
+            oneShots.Contains(spec.Name) || ServiceOptions.DeclareOneShot(spec.Labels);
     }
 
     private async Task<ProjectFilesDto> WithDigestAsync(ProjectFilesDto files, CancellationToken ct)

@@ -14,7 +14,8 @@ internal static class StackPaths
     public static async Task<StackPlan> ResolveMountsAsync(
         Invocation cli, StackPlan plan, ProjectStateDto project, CancellationToken ct)
     {
-        var deployed = new DeployedPaths(plan.Name, project.Paths, [.. project.Services.Select(one => one.Spec)], project.Volumes);
+        var deployed =
+            new DeployedPaths(plan.Name, project.Paths, [.. project.Services.Select(one => one.Spec)], project.Volumes);
         var serviceNames = plan.Services.Select(service => service.Spec.Name).ToHashSet();
         // A pin is confirmed once a task has run on its node, or a user has chosen the node.
         var deployedBinds = deployed.Pins.Paths.Where(path => path.Confirmed && serviceNames.Contains(path.Service))
@@ -29,7 +30,8 @@ internal static class StackPaths
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
-        Invocation cli, StackPlan plan, ProjectStateDto project, DeployedPaths deployed, List<BoundPathDto> deployedBinds,
+        Invocation cli, StackPlan plan, ProjectStateDto project, DeployedPaths deployed,
+        List<BoundPathDto> deployedBinds,
         CancellationToken ct)
     {
         var mounts = new PathSelection(cli, plan, deployed, project.MayBind).MountsToConvert(deployedBinds);
@@ -53,7 +55,8 @@ internal static class StackPaths
         var paths = plan.ProjectPaths.RemoveRange(plan.ProjectPaths.Keys.Where(cli.Context.IsOnSharedFileSystem));
         return paths.IsEmpty ? null : new()
         {
-            Paths = paths, Local = IsOnDaemonHost(cli, plan.Folder), Hostname = cli.Context.SshDestination().Split('@')[^1],
+            Paths = paths, Local = IsOnDaemonHost(cli, plan.Folder),
+            Hostname = cli.Context.SshDestination().Split('@')[^1],
         };
     }
 

@@ -16,7 +16,8 @@ internal static class UploadModes
 
     /// <param name="trees">the local files of each upload, by the name of its secret</param>
     public static StackPlan Reuse(
-        CliContext host, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees, IReadOnlyList<TaskFileDto> stored) =>
+        CliContext host, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees,
+        IReadOnlyList<TaskFileDto> stored) =>
         plan with
         {
             Secrets =

@@ -9,12 +9,15 @@ internal static class UploadNotices
     /// <param name="revision">the revision that the leader has judged; null if the caller's role records none</param>
     /// <exception cref="CliException">tasks lack the files, and the leader has not checked that</exception>
     public static async Task ReportAsync(
-        Invocation cli, IEnumerable<ServiceSpecDto> specs, DesiredStackDto document, ulong? revision, CancellationToken ct)
+        Invocation cli, IEnumerable<ServiceSpecDto> specs, DesiredStackDto document, ulong? revision,
+        CancellationToken ct)
     {
         var withUploads = specs.Where(spec => spec.TaskTemplate.Containers().Any(
-            container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload))).ToList();
+            container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload)))
+                .ToList();
         var required = withUploads
-            .Where(spec => revision is null && spec.Mounts().Any(one => document.PopulatedVolumes!.Contains(one.Source)));
+            .Where(spec =>
+                revision is null && spec.Mounts().Any(one => document.PopulatedVolumes!.Contains(one.Source)));
         await ReportAsync(cli, withUploads.Select(spec => spec.Name!), [.. required.Select(spec => spec.Name!)], ct);
     }
 
@@ -27,7 +30,8 @@ internal static class UploadNotices
             where task.Status.Notice is not null
             select (Line: $"{service}: {task.Status.Notice}",
                 IsMissing: task.Status.UploadsNotApplied == true && required.Contains(service))));
-        var lines = lists.SelectMany(list => list).Distinct().ToLookup(notice => notice.IsMissing, notice => notice.Line);
+        var lines = lists.SelectMany(list => list).Distinct()
+            .ToLookup(notice => notice.IsMissing, notice => notice.Line);
         cli.Warn(lines[false]);
         if (lines.Contains(true))
             throw new CliException(

@@ -25,6 +25,33 @@ internal static class StackHistoryRoutes
         {
             Parameters = [Stack], Successes = [204], Errors = [409],
         },
+        new($"POST {Path}/plan", "planStack", "Compare a desired stack with the cluster")
+        {
+            Description = "Nothing is stored. Pass `Id` as `Plan` to `deployStack` to apply exactly this plan.",
+            Parameters = [Stack],
+            Request = RouteBody.Of(DeploymentJson.Wire.DesiredStackDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.StackPlanDto),
+            Errors = [400, 404, 409],
+        },
+        new($"POST {Path}/deploy", "deployStack", "Store the differences between a desired stack and the cluster")
+        {
+            Description = "Each change needs the permission of its own route, and any such permission admits the caller. "
+                + "After an error, nothing was stored. Otherwise follow each `Revision` with `getDeployment`.",
+            Parameters = [Stack],
+            Request = RouteBody.Of(DeploymentJson.Wire.DesiredStackDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.StackPlanDto),
+            Errors = [400, 404, 409],
+        },
+        new($"GET {Path}/project", "getProjectState", "Show how a stack mounts its project paths")
+        {
+            Parameters = [Stack], Response = RouteBody.Of(DeploymentJson.Wire.ProjectStateDto),
+        },
+        new("GET /swarmnet/v1/manifest-state", "getManifestState", "List the objects to which manifests can refer")
+        {
+            Description = "Needs the permissions to read services, service names, secrets and configs in each namespace.",
+            Parameters = [new("namespace", "Repeat it for each namespace. Empty: that of the request.")],
+            Response = RouteBody.Of(DeploymentJson.Wire.ManifestStateDto),
+        },
         new($"GET {Path}/deployment", "getDeployment", "Show the progress or outcome of a deployment")
         {
             Parameters = [Stack, new("revision", "Number of the deployment's revision.", "integer", Required: true)],
@@ -44,7 +71,8 @@ internal static class StackHistoryRoutes
         new($"POST {Path}/rollback", "rollBackStack", "Store a rollback of a stack as one change")
         {
             Description = "The caller also needs the permissions of its changes. Follow `Deployment` with `getDeployment`.",
-            Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer"), Login],
+            Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer"), Login,
+                new("plan", "Apply only the plan with this `Id`, from `planStackRollback`.")],
             Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
             Errors = [400, 404, 409],
         },

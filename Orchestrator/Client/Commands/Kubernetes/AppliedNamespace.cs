@@ -27,7 +27,8 @@ internal sealed class AppliedNamespace(
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
     public static IEnumerable<IReadOnlyDictionary<string, string>?> LabelsIn(NamespaceObjectsDto state) =>
-        state.Services.Select(service => service.Spec.Labels).Concat(state.ServiceNames.Select(name => name.Spec.Labels))
+        state.Services.Select(service => service.Spec.Labels)
+            .Concat(state.ServiceNames.Select(name => name.Spec.Labels))
             .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels));
 
     public static AppliedNamespace ForApply(
@@ -83,7 +84,8 @@ internal sealed class AppliedNamespace(
                 .Select(problem => $"{problem.Location.Source.Name} would become invalid: {problem.Text}");
             throw new CliException(
                 ExitCode.Conflict, "objects that would be removed are still needed, so nothing was sent",
-                string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
+                string.Join('\n', reasons),
+                "Change or delete the objects that need them first, or in the same command.");
         }
         // If no service changes, the warnings would only report objects that have become unused.
         if (!planner.Plan.Services.IsEmpty)
@@ -105,16 +107,17 @@ internal sealed class AppliedNamespace(
             if (isDryRun)
                 DeploymentOutput.WriteMessages(targets.In(ns.Name), result);
             else
-                new DeploymentOutput(targets.In(ns.Name), result).Write(TextWriter.Null, hasHeading: false, waits: false);
+                new DeploymentOutput(targets.In(ns.Name), result)
+                    .Write(TextWriter.Null, hasHeading: false, waits: false);
         }
     }
 
     /// <summary>Adds the removal of services and Kubernetes Services that no apply created.</summary>
-    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> kubeServices) => _removals.AddRange(
-    [
-        .. ApplyScope.RemovalsOf(StackChangeDto.Service, services.Select(service => service.Spec.Name)),
-        .. ApplyScope.RemovalsOf(StackChangeDto.ServiceName, kubeServices.Select(service => service.Spec.Name)),
-    ]);
+    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names)
+    {
+        _removals.AddRange(ApplyScope.RemovalsOf(StackChangeDto.Service, services.Select(one => one.Spec.Name)));
+        _removals.AddRange(ApplyScope.RemovalsOf(StackChangeDto.ServiceName, names.Select(one => one.Spec.Name)));
+    }
 
     /// <returns>the result as kubectl prints it: created, configured or unchanged</returns>
     public string OutcomeOf(KubeName kube)
@@ -139,7 +142,8 @@ internal sealed class AppliedNamespace(
     {
         StackChangeDto.BackupPolicy => plan.Backups.First(backup => backup.Policy.Volume == item).Origin,
         StackChangeDto.Service => StackNames.OriginOf(plan.Services.First(one => one.Spec.Name == item).Spec.Labels),
-        StackChangeDto.ServiceName => StackNames.OriginOf(plan.ServiceNames.First(one => one.Spec.Name == item).Spec.Labels),
+        StackChangeDto.ServiceName =>
+            StackNames.OriginOf(plan.ServiceNames.First(one => one.Spec.Name == item).Spec.Labels),
         _ => StackNames.OriginOf((kind == StackChangeDto.Secret ? plan.Secrets : plan.Configs)
             .FirstOrDefault(file => file.Name == item)?.Request?.Labels),
     };
@@ -164,14 +168,16 @@ internal sealed class AppliedNamespace(
     private DesiredNamespaceDto ToDto(bool isNew)
     {
         var desired = StackDocument.Of(planner.Plan);
-        var obsolete = _lastApplied.Where(pair => planner.Removed.Contains(pair.Key) && !configs.ContainsKey(pair.Key));
+        var obsolete = _lastApplied.Where(pair => planner.Removed.Contains(pair.Key) && !configs.ContainsKey(pair.Key))
+            .Select(pair => pair.Value.Config.Spec.Name);
+        var manifests = configs.Values.Select(spec => new DesiredFileDto { Name = spec.Name!, Spec = spec });
         return desired with
         {
             Name = name,
             Create = isNew,
             Quota = planner.Quota,
-            Configs = [.. desired.Configs, .. configs.Values.Select(spec => new DesiredFileDto { Name = spec.Name!, Spec = spec })],
-            Removals = [.. _removals, .. ApplyScope.RemovalsOf(StackChangeDto.Config, obsolete.Select(pair => pair.Value.Config.Spec.Name))],
+            Configs = [.. desired.Configs, .. manifests],
+            Removals = [.. _removals, .. ApplyScope.RemovalsOf(StackChangeDto.Config, obsolete)],
         };
     }
 }

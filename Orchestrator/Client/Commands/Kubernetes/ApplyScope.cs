@@ -48,7 +48,8 @@ internal sealed class ApplyScope(
             .Where(spec => IsApplied(spec.Labels) && (InCommand(spec.Labels) || ServiceBefore(spec.Name) is not null))
             .Select(spec => spec.Name).Except(after.Services.Select(service => service.Spec.Name))),
         .. RemovalsOf(StackChangeDto.ServiceName, live.ServiceNames.Select(name => name.Spec)
-            .Where(spec => IsApplied(spec.Labels) && (InCommand(spec.Labels) || ServiceNameBefore(spec.Name) is not null))
+            .Where(spec =>
+                IsApplied(spec.Labels) && (InCommand(spec.Labels) || ServiceNameBefore(spec.Name) is not null))
             .Select(spec => spec.Name).Except(after.ServiceNames.Select(name => name.Spec.Name))),
         .. RemovalsOf(StackChangeDto.Secret, FilesToRemove(live.Secrets, after.Secrets)),
         .. RemovalsOf(StackChangeDto.Config, FilesToRemove(live.Configs, after.Configs)),
@@ -95,7 +96,8 @@ internal sealed class ApplyScope(
 
     /// <summary>Prunes only the Secrets and ConfigMaps that the command names, as the translation may omit others.
     /// A deleted object is removed completely, even if a workload still refers to its keys.</summary>
-    private IEnumerable<string?> FilesToRemove(IReadOnlyList<TaskFileDto> existing, ImmutableArray<PlannedFile> planned) =>
+    private IEnumerable<string?> FilesToRemove(
+        IReadOnlyList<TaskFileDto> existing, ImmutableArray<PlannedFile> planned) =>
         from spec in existing.Select(file => file.Spec)
         where IsApplied(spec.Labels) && InCommand(spec.Labels)
         where deletedOrigins.Contains(StackNames.OriginOf(spec.Labels)) || planned.All(file => file.Name != spec.Name)

@@ -25,7 +25,8 @@ internal static class ManifestDigest
         var currentIds = stored.Secrets.Concat(stored.Configs).Where(file => names.Contains(file.Spec.Name!))
             .Select(file => file.Id).ToHashSet<string?>();
         return plan.Changes.Any(change =>
-            change is { Action: StackChangeDto.Rotate } or { Kind: StackChangeDto.ServiceName, Action: StackChangeDto.Update }
+            change is { Action: StackChangeDto.Rotate }
+                or { Kind: StackChangeDto.ServiceName, Action: StackChangeDto.Update }
             || (stored.Services.FirstOrDefault(service => service.Id == change.Id)?.Spec.TaskTemplate is { } task
                 && (TagHasNewDigest(task, change.Images!) || UsesOutdatedSecretOrConfig(task, currentIds))));
     }

@@ -22,7 +22,8 @@ internal sealed class TargetNamespaces(Invocation cli, ManifestStateDto state)
     {
         var names = manifests.Where(obj => !KubeKind.Of(obj).IsClusterWide).Select(obj => obj.Namespace);
         var defined = manifests.Where(obj => KubeKind.Of(obj) == KubeKind.Namespace).Select(obj => obj.Name);
-        return new(cli, await cli.Api.GetManifestStateAsync(names.DefaultIfEmpty("").Union([.. defined, .. others ?? []]), ct));
+        var all = names.DefaultIfEmpty("").Union([.. defined, .. others ?? []]);
+        return new(cli, await cli.Api.GetManifestStateAsync(all, ct));
     }
 
     public static async Task<string> CurrentAsync(Invocation cli, CancellationToken ct) => cli.Address.Namespace
@@ -42,6 +43,11 @@ internal sealed class TargetNamespaces(Invocation cli, ManifestStateDto state)
     public Invocation Sender(IEnumerable<string> targets) =>
         In(targets.Where(Exists).OrderBy(name => name != Current).FirstOrDefault(Default));
 
-    public async Task<DesiredStackDto> DocumentAsync(List<DesiredNamespaceDto> namespaces, CancellationToken ct) =>
-        await StackDocument.OfAsync(cli, namespaces, ct) with { Semantics = DesiredStackDto.Kubernetes, Basis = state.Index };
+    public async Task<DesiredStackDto> DocumentAsync(List<DesiredNamespaceDto> namespaces, CancellationToken ct)
+    {
+        // The current namespace is then that of the request, and the output need not name it.
+        namespaces.Find(ns => ns.Name == Current && Exists(Current))?.Name = null;
+        var document = await StackDocument.OfAsync(cli, namespaces, ct);
+        return document with { Semantics = DesiredStackDto.Kubernetes, Basis = state.Index };
+    }
 }

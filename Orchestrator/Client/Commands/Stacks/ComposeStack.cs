@@ -3,7 +3,8 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Deploys a stack from Compose files: does the steps that need this computer, and sends one document.</summary>
+/// <summary>Deploys a stack from Compose files: does the steps that need this computer, and sends one document.
+/// </summary>
 internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeployment deployment)
 {
     public async Task<int> RunAsync(CancellationToken ct)
@@ -56,14 +57,14 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
         var folders = BindFolders.Missing(cli, Selected(), project);
         if (!deployment.IsDryRun && (images.HasPushes || folders.Count > 0)) // a refusal must leave both undone
         {
-            var preview = await deployment.PreviewAsync(cli, document, ct);
+            var preview = await deployment.SendAsync(cli, document, ct, isPreview: true);
             await images.PushAsync(ct);
             BindFolders.Create(cli, folders, preview.Namespaces[0].RemotePaths);
         }
         return (document, await deployment.SendAsync(cli, document, ct));
 
         StackPlan Selected() =>
-            plan with { Services = plan.Services.RemoveAll(service => selected?.Contains(service.Spec.Name!) == false) };
+            plan with { Services = plan.Services.RemoveAll(one => selected?.Contains(one.Spec.Name!) == false) };
     }
 
     private void WarnOfBindMounts(DesiredStackDto document, NamespacePlanDto plan)

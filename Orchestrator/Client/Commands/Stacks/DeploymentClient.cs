@@ -5,6 +5,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 internal static class DeploymentClient
 {
+    private const string Stacks = "swarmnet/v1/stacks";
+
     /// <summary>Above the manager's own limit, which allows for slow registries and admission plugins.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(6);
 
@@ -22,12 +24,14 @@ internal static class DeploymentClient
     public static async Task<StackPlanDto> SendAsync(
         Invocation cli, string stack, DesiredStackDto document, bool isSubmission, CancellationToken ct)
     {
-        using var api = For(cli, document.Namespaces.Sum(ns => ns.Services.Count + ns.Secrets.Count + ns.Configs.Count));
+        using var api =
+            For(cli, document.Namespaces.Sum(ns => ns.Services.Count + ns.Secrets.Count + ns.Configs.Count));
         var body = ApiBody.Of(document, DeploymentJson.Wire.DesiredStackDto);
         if (body.Json.Length > DesiredStackDto.MaxBytes)
             throw CliException.Usage(
-                $"the stack exceeds {DesiredStackDto.MaxBytes >> 20} MiB of JSON, so nothing was sent", null, "Split it.");
-        var path = ApiQuery.Path("swarmnet/v1/stacks", stack, isSubmission ? "/deploy" : "/plan");
+                $"the stack exceeds {DesiredStackDto.MaxBytes >> 20} MiB of JSON, so nothing was sent", null,
+                "Split it.");
+        var path = ApiQuery.Path(Stacks, stack, isSubmission ? "/deploy" : "/plan");
         try
         {
             return await RequireRouteAsync(api.PostAsync(path, body, DeploymentJson.Wire.StackPlanDto, ct));
@@ -35,12 +39,14 @@ internal static class DeploymentClient
         catch (CliException e) when (e.Causes is { } causes)
         {
             // A suggested command needs the flag for its own namespace.
-            IEnumerable<string> Texts(Func<ErrorCauseDto, string?> textOf) => causes.Where(one => textOf(one) is not null)
+            IEnumerable<string> Texts(Func<ErrorCauseDto, string?> textOf) => causes
+                .Where(one => textOf(one) is not null)
                 .Select(one => StackDeployment.In(cli, document, one.Namespace).Hints.Apply(textOf(one)!));
             var fixes = Texts(cause => cause.Fix).Distinct().Append(e.Fix).OfType<string>();
             // An object that only an administrator can apply has the exit code of an invalid one.
             var exitCode = e.Code == ErrorCodes.Forbidden && causes[0].Fix is not null ? ExitCode.Failed : e.ExitCode;
-            throw new CliException(exitCode, e.Message, string.Join('\n', Texts(one => one.Message)), string.Join('\n', fixes))
+            throw new CliException(
+                exitCode, e.Message, string.Join('\n', Texts(one => one.Message)), string.Join('\n', fixes))
             {
                 Code = e.Code,
             };
@@ -49,15 +55,19 @@ internal static class DeploymentClient
 
     public static Task<ProjectStateDto> GetProjectStateAsync(this ApiClient api, string stack, CancellationToken ct) =>
         RequireRouteAsync(
-            api.GetAsync(ApiQuery.Path("swarmnet/v1/stacks", stack, "/project"), () => DeploymentJson.Wire.ProjectStateDto, ct));
+            api.GetAsync(ApiQuery.Path(Stacks, stack, "/project"), () => DeploymentJson.Wire.ProjectStateDto, ct));
 
     /// <param name="namespaces">an empty name stands for the namespace of the request</param>
     public static Task<ManifestStateDto> GetManifestStateAsync(
-        this ApiClient api, IEnumerable<string> namespaces, CancellationToken ct) => RequireRouteAsync(api.GetAsync(
-        $"/swarmnet/v1/manifest-state?{string.Join('&', namespaces.Select(name => $"namespace={Uri.EscapeDataString(name)}"))}",
-        () => DeploymentJson.Wire.ManifestStateDto, ct));
+        this ApiClient api, IEnumerable<string> namespaces, CancellationToken ct)
+    {
+        var query = string.Join('&', namespaces.Select(name => $"namespace={Uri.EscapeDataString(name)}"));
+        return RequireRouteAsync(
+            api.GetAsync($"/swarmnet/v1/manifest-state?{query}", () => DeploymentJson.Wire.ManifestStateDto, ct));
+    }
 
-    public static Task<DeploymentPlanDto> ValidateBatchAsync(this ApiClient api, DeploymentDto batch, CancellationToken ct) =>
+    public static Task<DeploymentPlanDto> ValidateBatchAsync(
+        this ApiClient api, DeploymentDto batch, CancellationToken ct) =>
         api.PostAsync(
             "/swarmnet/v1/deployments/plan", ApiBody.Of(batch, DeploymentJson.Wire.DeploymentDto),
             DeploymentJson.Wire.DeploymentPlanDto, ct);

@@ -19,13 +19,15 @@ internal sealed class DeploymentOutput(Invocation cli, NamespacePlanDto plan)
     public void WriteNamespace(TextWriter output)
     {
         if (plan.Changes.FirstOrDefault(change => change.Kind == StackChangeDto.Namespace) is { Action: var action })
-            output.WriteLine($"{(action == StackChangeDto.Create ? "Creating" : "Updating the quota of")} namespace {plan.Name}");
+            output.WriteLine(
+                $"{(action == StackChangeDto.Create ? "Creating" : "Updating the quota of")} namespace {plan.Name}");
     }
 
     /// <param name="waits">the removals that the leader defers are left to <see cref="WritePruned"/></param>
     public void Write(TextWriter output, bool hasHeading, bool waits)
     {
-        var shown = plan.Changes.Where(one => one is { Action: not StackChangeDto.None, Kind: not StackChangeDto.Namespace });
+        var shown =
+            plan.Changes.Where(one => one is { Action: not StackChangeDto.None, Kind: not StackChangeDto.Namespace });
         _printedLater = [.. shown.Where(change => change.Deferred && waits)];
         var lines = shown.Except(_printedLater).SelectMany(LinesOf).ToList();
         if (hasHeading && lines.Count > 0)
@@ -50,7 +52,8 @@ internal sealed class DeploymentOutput(Invocation cli, NamespacePlanDto plan)
             _ => "Updating",
         };
         var fields = change.Kind == StackChangeDto.BackupPolicy ? change.Fields : null;
+        var id = change.Id is null ? "" : $" (id: {change.Id})";
         return (fields ?? []).Select(field => $"    {SpecChanges.Line(field)}")
-            .Prepend($"{verb} {change.Kind.Replace('-', ' ')} {change.Name}{(change.Id is null ? "" : $" (id: {change.Id})")}");
+            .Prepend($"{verb} {change.Kind.Replace('-', ' ')} {change.Name}{id}");
     }
 }

@@ -17,7 +17,8 @@ internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeplo
         var manifests = ManifestFiles.Read(cli, files);
         var first = files.FullPath(files.Named[0]);
         var folder = cli.Context.ListFolder(first) is null ? Path.GetDirectoryName(first) : first;
-        var commit = ProjectCommit.ReadAsync(cli.Context, deployment.IsDryRun || files.IsStandardInput(first) ? null : folder, ct);
+        var commit = ProjectCommit.ReadAsync(
+            cli.Context, deployment.IsDryRun || files.IsStandardInput(first) ? null : folder, ct);
         var (document, plan) = await DeployRetrier.WithFreshPlanAsync(() => SendAsync(manifests, commit, ct));
         return await deployment.FinishAsync(document, plan, ct);
     }
@@ -29,14 +30,16 @@ internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeplo
         var namespaces = ManifestFiles.Plan(
             cli, stack, targets.Current, manifests,
             [.. targets.Existing.SelectMany(ns => ExistingObjects.In(ns.Name, ns, stack))], targets.Gateway).Namespaces;
-        var releases = namespaces.Select(ns => new HelmRelease(ns, targets.ObjectsIn(ns.Namespace, ns.IsDefined))).ToList();
+        var releases = namespaces.Select(ns => new HelmRelease(ns, targets.ObjectsIn(ns.Namespace, ns.IsDefined)))
+            .ToList();
         var plans = releases.ConvertAll(release => release.Plan());
         var (sender, document) = (targets.Sender(namespaces.Select(ns => ns.Namespace)), await DocumentAsync());
         if (releases.Exists(release => release.MayNeedUpgrade))
         {
-            var preview = await deployment.PreviewAsync(sender, document, ct);
-            plans = [.. releases.Select((release, index) =>
-                release.NeedsUpgrade(preview.Namespaces[index]) ? release.PlanUpgrade(rerunsHooks: true) : plans[index])];
+            var preview = await deployment.SendAsync(sender, document, ct, isPreview: true);
+            foreach (var (index, release) in releases.Index())
+                if (release.NeedsUpgrade(preview.Namespaces[index]))
+                    plans[index] = release.PlanUpgrade(rerunsHooks: true);
             document = await DocumentAsync();
         }
         var plan = await deployment.SendAsync(sender, document, ct);
@@ -44,11 +47,12 @@ internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeplo
             ComposeFiles.Warn(targets.In(ns.Namespace), ChartPasswords.Warnings(ns, changes));
         return (document, plan);
 
-        async Task<DesiredStackDto> DocumentAsync() => await targets.DocumentAsync(
-            [.. namespaces.Zip(plans, (ns, one) => StackDocument.Of(one) with { Name = ns.Namespace, Create = ns.IsDefined, Quota = ns.Quota })],
-            ct) with
+        async Task<DesiredStackDto> DocumentAsync()
         {
-            Only = StackDocument.NamedServices(cli, plans), Commit = await commit,
-        };
+            var desired = namespaces.Zip(plans, (ns, one) =>
+                StackDocument.Of(one) with { Name = ns.Namespace, Create = ns.IsDefined, Quota = ns.Quota });
+            var whole = await targets.DocumentAsync([.. desired], ct);
+            return whole with { Only = StackDocument.NamedServices(cli, plans), Commit = await commit };
+        }
     }
 }

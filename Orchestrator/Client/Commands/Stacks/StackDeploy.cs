@@ -38,7 +38,10 @@ internal static class StackDeploy
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
         Usage = Arguments,
         Completes = StackNames.Kind,
-        Flags = [.. SharedFlags(), Flag.Switch(StackBuild.FlagName, "Build images with the local Docker; push nothing")],
+        Flags =
+        [
+            .. SharedFlags(), Flag.Switch(StackBuild.FlagName, "Build images with the local Docker; push nothing"),
+        ],
     };
 
     private static IEnumerable<Option> SharedFlags() =>

@@ -6,7 +6,8 @@ using Orchestrator.Client.Stacks.Planning;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Sends the document of <c>stack deploy</c> or <c>stack diff</c>, prints the plan, and waits for it.</summary>
+/// <summary>Sends the document of <c>stack deploy</c> or <c>stack diff</c>, prints the plan, and waits for it.
+/// </summary>
 internal sealed class StackDeployment(Invocation cli, bool isDryRun)
 {
     private readonly DeployRetrier _retrier = new(cli, isDryRun ? null : ConvergenceOptions.Timeout(cli));
@@ -21,16 +22,22 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
     public static Invocation In(Invocation cli, DesiredStackDto document, string ns) =>
         document.Namespaces.Any(other => other.Name == ns) ? cli.In(ns) : cli;
 
+    /// <summary>Stores the deployment, unless the command is a dry run or only asks for a preview.</summary>
     /// <param name="sender">see <see cref="DeploymentClient.SendAsync"/></param>
-    public Task<StackPlanDto> PreviewAsync(Invocation sender, DesiredStackDto document, CancellationToken ct) =>
-        _retrier.SendAsync(() => DeploymentClient.SendAsync(sender, Stack, WithFlags(document), isSubmission: false, ct), ct);
+    public Task<StackPlanDto> SendAsync(
+        Invocation sender, DesiredStackDto document, CancellationToken ct, bool isPreview = false)
+    {
+        var flagged = document with
+        {
+            Prune = cli.IsOn(StackDeploy.Prune),
+            Placement = isDryRun && !isPreview,
+            ShowValues = cli.IsOn(SpecChanges.ShowValues),
+        };
+        return isDryRun ? SendOnceAsync() : _retrier.SendAsync(SendOnceAsync, ct);
 
-    /// <summary>Stores the deployment, unless the command is a dry run.</summary>
-    public Task<StackPlanDto> SendAsync(Invocation sender, DesiredStackDto document, CancellationToken ct) => isDryRun
-        ? DeploymentClient.SendAsync(
-            sender, Stack, WithFlags(document) with { Placement = true, ShowValues = cli.IsOn(SpecChanges.ShowValues) },
-            isSubmission: false, ct)
-        : _retrier.SendAsync(() => DeploymentClient.SendAsync(sender, Stack, WithFlags(document), isSubmission: true, ct), ct);
+        Task<StackPlanDto> SendOnceAsync() =>
+            DeploymentClient.SendAsync(sender, Stack, flagged, isSubmission: !isDryRun && !isPreview, ct);
+    }
 
     /// <returns>the exit code</returns>
     public async Task<int> FinishAsync(DesiredStackDto document, StackPlanDto plan, CancellationToken ct)
@@ -53,15 +60,14 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
         return await WaitAsync(document, plan, outputs, ct);
     }
 
-    private DesiredStackDto WithFlags(DesiredStackDto document) => document with { Prune = cli.IsOn(StackDeploy.Prune) };
-
     private async Task<int> WaitAsync(
         DesiredStackDto document, StackPlanDto plan, List<DeploymentOutput> outputs, CancellationToken ct)
     {
         var (start, areComplete) = (cli.Context.Clock.GetTimestamp(), true);
         foreach (var (desired, ns) in document.Namespaces.Zip(plan.Namespaces))
         {
-            var services = ns.Changes.Where(one => one is { Kind: StackChangeDto.Service, Action: not StackChangeDto.Remove })
+            var services =
+                ns.Changes.Where(one => one is { Kind: StackChangeDto.Service, Action: not StackChangeDto.Remove })
                 .ToDictionary(change => change.Name, change => change.Action);
             if (services.Count == 0 && ns.Revision is null)
                 continue;
@@ -86,7 +92,8 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
             {
                 throw target.Hints.Apply(e); // adds the namespace flag to the commands that the error suggests
             }
-            Hint.ReportFinished(cli, specs.Where(one => one.MayFinish && services[one.Spec.Name!] == StackChangeDto.Create));
+            Hint.ReportFinished(
+                cli, specs.Where(one => one.MayFinish && services[one.Spec.Name!] == StackChangeDto.Create));
             areComplete &= !watcher.AwaitsPromotion;
         }
         if (areComplete)

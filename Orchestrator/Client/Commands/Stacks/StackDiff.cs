@@ -55,8 +55,8 @@ internal static class StackDiff
     private static void Write(TextWriter output, StackChangeDto change)
     {
         var sign = change.Action switch { StackChangeDto.Create => '+', StackChangeDto.Remove => '-', _ => '~' };
-        output.WriteLine(
-            $"{sign} {change.Kind.Replace('-', ' ')} {change.Name}{(change.Summary is null ? "" : $": {change.Summary}")}");
+        var summary = change.Summary is null ? "" : $": {change.Summary}";
+        output.WriteLine($"{sign} {change.Kind.Replace('-', ' ')} {change.Name}{summary}");
         if (change.Resumes)
             output.WriteLine("    the paused update would resume");
         foreach (var field in change.Fields ?? [])

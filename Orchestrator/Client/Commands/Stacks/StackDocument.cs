@@ -49,8 +49,16 @@ internal static class StackDocument
         ],
         Secrets = [.. plan.Secrets.Select(Of)],
         Configs = [.. plan.Configs.Select(Of)],
-        ServiceNames = [.. plan.ServiceNames.Select(one => new DesiredServiceNameDto { Spec = one.Spec, Location = $"{one.Location}" })],
-        BackupPolicies = [.. plan.Backups.Select(one => new DesiredBackupPolicyDto { Spec = one.Policy, Location = $"{one.Location}" })],
+        ServiceNames =
+        [
+            .. plan.ServiceNames.Select(one =>
+                new DesiredServiceNameDto { Spec = one.Spec, Location = $"{one.Location}" }),
+        ],
+        BackupPolicies =
+        [
+            .. plan.Backups.Select(one =>
+                new DesiredBackupPolicyDto { Spec = one.Policy, Location = $"{one.Location}" }),
+        ],
         DisabledServices = [.. plan.DisabledServices],
     };
 
@@ -60,6 +68,7 @@ internal static class StackDocument
     public static List<string>? NamedServices(Invocation cli, IReadOnlyList<StackPlan> plans)
     {
         var services = plans.SelectMany(plan => plan.Services).ToList();
+        var keys = services.Select(service => service.Key);
         return cli.Arguments.Count == 1 ? null : [.. cli.Arguments.Skip(1).SelectMany(Find)];
 
         IEnumerable<string> Find(string name)
@@ -68,10 +77,10 @@ internal static class StackDocument
             if (services.FindAll(one => one.Spec.Name == qualified) is [_, ..] found
                 || (found = services.FindAll(one => one.Key == name || one.Spec.Name == name)).Count > 0)
                 return found.Select(one => one.Spec.Name!);
-            var isDisabled = plans.Any(plan => plan.DisabledServices.Overlaps([name, qualified]));
+            if (plans.Any(plan => plan.DisabledServices.Overlaps([name, qualified])))
+                throw CliException.Usage($"the profile of service {name} is not enabled: add {ComposeFiles.Profiles}");
             throw CliException.Usage(
-                isDisabled ? $"the profile of service {name} is not enabled" : $"the files have no service {name}", null,
-                isDisabled ? $"Add {ComposeFiles.Profiles}." : Suggestions.DidYouMean(name, services.Select(one => one.Key)));
+                $"the files have no service {name}", null, Suggestions.DidYouMean(name, keys));
         }
     }
 

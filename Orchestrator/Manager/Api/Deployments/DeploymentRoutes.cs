@@ -83,14 +83,16 @@ internal static class DeploymentRoutes
         [RemoveService] = new("DELETE /services/{name}", new(Verb.Delete, "service"), async call =>
             call.Warn(await ServiceOperations.RemoveAsync(call.Manager, call.Name, call.Flag("single"), call.Token))),
         [CompareService] = new(
-            $"POST {Own}/services/{{name}}/changes", new(Verb.Plan, "service"), call => Task.FromResult(call.Result.Change = Compare(call))),
+            $"POST {Own}/services/{{name}}/changes", new(Verb.Plan, "service"),
+            call => Task.FromResult(call.Result.Change = Compare(call))),
         [PlaceService] = new($"POST {Own}/explain/services", new(Verb.Plan, "service"),
             async call => call.Result.Placement = await PlaceAsync(call)),
     }.ToFrozenDictionary();
 
     /// <summary>Each request is authorized separately, so a role that may send one may also send it in a deployment.
     /// </summary>
-    public static List<Permission> Permissions { get; } = [.. Actions.Values.Select(route => route.Permission).Distinct()];
+    public static List<Permission> Permissions { get; } =
+        [.. Actions.Values.Select(route => route.Permission).Distinct()];
 
     public static DeploymentRoute Find(string action) => Actions.GetValueOrDefault(action) ?? throw ApiException.Bad(
         $"Action must be one of: {string.Join(", ", Actions.Keys.Order(StringComparer.Ordinal))}");

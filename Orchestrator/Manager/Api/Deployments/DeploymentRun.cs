@@ -65,7 +65,8 @@ internal sealed class DeploymentRun(ManagerContext manager, string stack, IEnume
             if (commit is null || ExpectedPlan is not null)
             {
                 List<OneShotVerdict> verdicts = [.. services.SelectMany(ns => Preview(dryRun, desired, ns))];
-                outcome = outcome with { OneShots = verdicts, PlanId = PlanIdentity.Of(dryRun.Start, desired, verdicts) };
+                outcome =
+                    outcome with { OneShots = verdicts, PlanId = PlanIdentity.Of(dryRun.Start, desired, verdicts) };
             }
             if (ExpectedPlan is not null && ExpectedPlan != outcome.PlanId)
                 throw ApiException.Conflict(

@@ -17,7 +17,8 @@ internal static class PlanIdentity
         foreach (var write in plan.Writes)
         {
             var state = before.In(write.Namespace);
-            var (service, policy) = (state.ServiceNamed(write.Name), state.BackupPolicyNamed(write.Namespace, write.Name));
+            var (service, policy) =
+                (state.ServiceNamed(write.Name), state.BackupPolicyNamed(write.Namespace, write.Name));
             Add($"{write.Namespace} {write.Name} {write.Action} {service?.Id} {service?.Revision} "
                 + $"{state.SecretNamed(write.Name)?.Meta.Version} {state.ConfigNamed(write.Name)?.Meta.Version} "
                 + $"{state.Named(StoredKinds.ServiceNames, write.Name)?.Meta.UpdatedAt.UtcTicks}");

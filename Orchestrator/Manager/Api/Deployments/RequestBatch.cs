@@ -22,7 +22,8 @@ internal sealed class RequestBatch : IStackWrites
         _requests =
         [
             .. from dto in deployment.Requests ?? []
-               select new StagedRequest(api, (callerOf?.Invoke(dto) ?? manager.Caller).In(dto.Namespace), dto, deployment),
+               select new StagedRequest(
+                   api, (callerOf?.Invoke(dto) ?? manager.Caller).In(dto.Namespace), dto, deployment),
         ];
         Writes = _requests.ConvertAll(request => request.ToWrite(ct));
         var revision = new StackRevision

@@ -5,20 +5,24 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Looks images up for one request, each only once. Registry errors become <see cref="ApiException"/>.</summary>
-/// <remarks>Each <c>auth</c> is the value of a <see cref="RegistryHeader"/>; null uses the stored credentials.</remarks>
+/// <summary>Looks images up for one request, each only once. Registry errors become <see cref="ApiException"/>.
+/// </summary>
+/// <remarks>Each <c>auth</c> is the value of a <see cref="RegistryHeader"/>; null uses the stored credentials.
+/// </remarks>
 internal sealed class ImageLookups(ApiContext context)
 {
     private const int MaxEngines = 10;
 
-    private readonly ConcurrentDictionary<(string Namespace, string Name, string? Auth), Task<RegistryImage>> _tags = [];
+    private readonly ConcurrentDictionary<(string Namespace, string Name, string? Auth), Task<RegistryImage>> _tags =
+        [];
     private readonly ConcurrentDictionary<(string Namespace, string Name), Task<IReadOnlyList<string>>> _volumes = [];
 
     public static bool RunsContainers(StateSnapshot state) =>
         state.Nodes.Values.Any(node => node.Description.RunsContainers);
 
     /// <summary>A tag that was pushed to the nodes takes precedence.</summary>
-    public async Task<RegistryImage> ResolveAsync(ManagerContext manager, string name, string? auth, CancellationToken ct)
+    public async Task<RegistryImage> ResolveAsync(
+        ManagerContext manager, string name, string? auth, CancellationToken ct)
     {
         var image = AllowedImage(manager, name);
         return GeneratedTags.Find(manager.State, image) ?? await _tags.GetOrAdd(
@@ -28,7 +32,8 @@ internal sealed class ImageLookups(ApiContext context)
 
     /// <summary>The paths of an image's <c>VOLUME</c> instructions. Nodes come first, as tasks may use their copy.
     /// </summary>
-    public Task<IReadOnlyList<string>> VolumesAsync(ManagerContext manager, string name, string? auth, CancellationToken ct) =>
+    public Task<IReadOnlyList<string>> VolumesAsync(
+        ManagerContext manager, string name, string? auth, CancellationToken ct) =>
         _volumes.GetOrAdd((manager.Namespace, name), _ => MapErrorsAsync(FindVolumesAsync(manager, name, auth, ct)));
 
     /// <summary>Passes on the registry's 4xx status. Any other failure is a 500, as in Docker.</summary>

@@ -109,7 +109,10 @@ internal sealed class RollbackOrder : IStackWrites
         _manager.Audit?.Parts.AddRange(plan.Changes.Select(AuditPartOf));
         return plan with
         {
-            Warnings = [.. _warnings.Values.SelectMany(item => item).Union(commit.Warnings.Values.SelectMany(item => item))],
+            Warnings =
+            [
+                .. _warnings.Values.SelectMany(item => item).Union(commit.Warnings.Values.SelectMany(item => item)),
+            ],
             Deployment = commit.Revisions.TryGetValue(_manager.Namespace, out var number) ? number : null,
         };
     }

@@ -10,7 +10,8 @@ internal static class AddressPorts
             .Where(change => PortsOf(change.Desired).Except(PortsOf(change.Current)).Any())
             .Select(change => change.Name).ToList();
         if (names.Count > 0 && changes.State.Nodes.Count > 1)
-            changes.Warnings.Add($"{string.Join(", ", names)}: a port with a host address is open only on the node that "
+            changes.Warnings.Add(
+                $"{string.Join(", ", names)}: a port with a host address is open only on the node that "
                 + "runs the task. If a program on one host needs it, add the constraint node.hostname==NAME");
     }
 

@@ -19,8 +19,8 @@ internal sealed class ComposeTranslation(StackChanges changes, ImageLookups look
         var services = changes.AllServices.FindAll(change => !change.Desired.IsJob());
         var found = await Task.WhenAll(services.Select(change => VolumesOfAsync(change, ct)));
         var paths = services.Zip(found).ToDictionary(pair => pair.First.Name, pair => pair.Second);
-        new ComposeVolumes(changes.Stack, changes.AllServices.Select(change => change.Planned), spec => paths[spec.Name!])
-            .Apply();
+        var planned = changes.AllServices.Select(change => change.Planned);
+        new ComposeVolumes(changes.Stack, planned, spec => paths[spec.Name!]).Apply();
         AddRestartLabels();
     }
 
@@ -52,7 +52,8 @@ internal sealed class ComposeTranslation(StackChanges changes, ImageLookups look
 
     private void AddRestartLabels()
     {
-        var containers = changes.Services.ToDictionary(item => item.Name, item => item.Desired.TaskTemplate!.ContainerSpec!);
+        var containers =
+            changes.Services.ToDictionary(item => item.Name, item => item.Desired.TaskTemplate!.ContainerSpec!);
         var digests = changes.Services.Where(service => service.Planned.RestartsWith is [_, ..])
             .Select(service => (service.Name, Digest: DigestOf(service))).ToList();
         foreach (var (name, digest) in digests.Where(pair => pair.Digest is not null))
@@ -60,7 +61,8 @@ internal sealed class ComposeTranslation(StackChanges changes, ImageLookups look
 
         // A service that this deployment omits does not change.
         string? DigestOf(ServiceChange service) => service.Planned.RestartsWith!.All(containers.ContainsKey)
-            ? Convert.ToHexStringLower(SHA256.HashData([.. service.Planned.RestartsWith!.SelectMany(JsonOf)]))[..DigestLength]
+            ? Convert.ToHexStringLower(
+                SHA256.HashData([.. service.Planned.RestartsWith!.SelectMany(JsonOf)]))[..DigestLength]
             : service.Stored?.Spec.Template.Container.Labels.GetValueOrDefault(LabelNames.RestartsWith);
 
         byte[] JsonOf(string name) =>

@@ -33,7 +33,8 @@ internal sealed class DeploymentPlanner(
     private async Task<StackPlanDto> RunAsync(bool isSubmission, bool onlyCompares, CancellationToken ct)
     {
         var first = copyDocument();
-        var namespaces = first.Namespaces.Select(ns => Namespaces.ToStored(ns.Name ?? manager.Caller.Namespace)).ToList();
+        var namespaces = first.Namespaces.Select(ns => Namespaces.ToStored(ns.Name ?? manager.Caller.Namespace))
+            .ToList();
         if (namespaces.Distinct().Count() < namespaces.Count)
             throw ApiException.Bad("Namespaces: a namespace is listed twice");
         var run = new DeploymentRun(manager, stack, namespaces)
@@ -48,16 +49,19 @@ internal sealed class DeploymentPlanner(
             var document = copyDocument();
             List<StackChanges> all = [];
             foreach (var ns in document.Namespaces)
-                all.Add(await CompareAsync(new(dryRun.Manager, stack, document, ns), ct));
+            {
+                all.Add(new(dryRun.Manager, stack, document, ns));
+                all[^1].RequireBasis(dryRun.Start.In(all[^1].Manager.Namespace));
+                await CompareAsync(all[^1], ct);
+            }
             return new PlannedStack(api, manager, all, onlyCompares, ct);
         }, ct);
         return await planned.ReportAsync(outcome);
     }
 
     /// <summary>Completes the desired specs with the facts of the cluster, and refuses what would lose data.</summary>
-    private async Task<StackChanges> CompareAsync(StackChanges changes, CancellationToken ct)
+    private async Task CompareAsync(StackChanges changes, CancellationToken ct)
     {
-        changes.RequireBasis();
         IgnoredHostAccessKeys.Omit(changes);
         await StackConflicts.CheckAsync(api, changes, ct);
         BackupConflicts.Check(changes);
@@ -72,6 +76,5 @@ internal sealed class DeploymentPlanner(
             AddressPorts.Warn(changes);
         }
         changes.ReportUndeclared();
-        return changes;
     }
 }

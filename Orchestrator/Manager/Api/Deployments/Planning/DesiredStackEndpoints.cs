@@ -49,6 +49,8 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
             throw ApiException.Bad("Semantics: expected swarm, compose or kubernetes");
         if (document.ResolveImages is not (null or StackImages.Always or StackImages.Changed or StackImages.Never))
             throw ApiException.Bad("ResolveImages: expected always, changed or never");
+        if (document.Namespaces.Count == 0)
+            throw ApiException.Bad("Namespaces: at least one is required");
         var specs = document.Namespaces.SelectMany(ns => ns.Services).Select(service => service.Spec).ToList();
         if (specs.Exists(spec => spec is not { Name.Length: > 0, TaskTemplate.ContainerSpec: not null }))
             throw ApiException.Bad("Services: each needs a Spec with a Name and a TaskTemplate.ContainerSpec");
@@ -60,7 +62,8 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
         {
             if (ns.Name is { } name && !Namespaces.IsValid(name))
                 throw ApiException.Bad($"Namespaces: a namespace's name has {Namespaces.Rule}");
-            if (ns.Services.CountBy(service => service.Spec.Name!).FirstOrDefault(pair => pair.Value > 1).Key is { } twice)
+            if (ns.Services.CountBy(service => service.Spec.Name!).FirstOrDefault(pair => pair.Value > 1).Key
+                is { } twice)
                 throw ApiException.Bad($"Services: {twice} is listed twice");
         }
     }

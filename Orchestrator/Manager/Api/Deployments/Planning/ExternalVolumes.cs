@@ -7,7 +7,8 @@ internal static class ExternalVolumes
 {
     /// <param name="after">the namespace with the deployment's writes</param>
     /// <exception cref="ApiException">no node has one of the volumes</exception>
-    public static async Task RequireAsync(ApiContext api, StackChanges changes, StateSnapshot after, CancellationToken ct)
+    public static async Task RequireAsync(
+        ApiContext api, StackChanges changes, StateSnapshot after, CancellationToken ct)
     {
         var missing =
             from change in changes.Services
@@ -20,10 +21,11 @@ internal static class ExternalVolumes
         {
             // A node may not have reported a volume that was created a moment ago.
             var path = $"/volumes/{Uri.EscapeDataString(volume.EngineName!)}";
-            var (found, _) = await api.Engines.OfCluster(changes.Manager).SearchAsync(one => one.FindAsync(path, ct), ct);
+            var (found, _) = await api.Engines.OfCluster(changes.Manager)
+                .SearchAsync(one => one.FindAsync(path, ct), ct);
             if (found.IsEmpty)
-                errors.Add((location, $"external volume {volume.Subject} does not exist: correct its name, create it on "
-                    + $"a node with docker volume create {volume.EngineName}, or remove external"));
+                errors.Add((location, $"external volume {volume.Subject} does not exist: correct its name, create it "
+                    + $"on a node with docker volume create {volume.EngineName}, or remove external"));
         }
         changes.Refuse(StatusCodes.Status404NotFound, errors);
     }

@@ -13,13 +13,15 @@ internal static partial class FieldChanges
     public static List<SpecChangeDto> Between(BackupPolicyDto before, BackupPolicyDto after) =>
         Between(Fields(before), Fields(after));
 
-    private static List<SpecChangeDto> Between((string Name, string? Text)[] before, (string Name, string? Text)[] after) =>
+    private static List<SpecChangeDto> Between(
+        (string Name, string? Text)[] before, (string Name, string? Text)[] after) =>
     [
         .. from pair in before.Zip(after)
            where pair.First.Text != pair.Second.Text
            select new SpecChangeDto
            {
-               Field = pair.First.Name, Before = Wire.OrNull(pair.First.Text ?? ""), After = Wire.OrNull(pair.Second.Text ?? ""),
+               Field = pair.First.Name, Before = Wire.OrNull(pair.First.Text ?? ""),
+               After = Wire.OrNull(pair.Second.Text ?? ""),
            },
     ];
 

@@ -34,7 +34,8 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
     public bool IsUsedBy(ServiceSpecDto? spec) =>
         spec is not null && (Kind == FileKind.Secret ? spec.SecretNames() : spec.ConfigNames()).Contains(Name);
 
-    public static bool AreSame(IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
+    public static bool AreSame(
+        IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
         Wire.Strings(first).SequenceEqual(Wire.Strings(second));
 
     private static string ActionFor(StackChanges changes, DesiredFileDto planned, SecretOrConfig current)

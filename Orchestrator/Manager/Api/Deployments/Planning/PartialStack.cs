@@ -24,8 +24,16 @@ internal static class PartialStack
             ServiceNames = names,
             BackupPolicies = policies,
             Networks = [.. all.Networks.Where(network => networks.Contains(network.Name))],
-            Secrets = [.. all.Secrets.Where(file => credentials.Contains(file.Name) || specs.Exists(spec => spec.UsesSecret(file.Name)))],
-            Configs = [.. all.Configs.Where(file => specs.Exists(spec => spec.ConfigNames().Contains(file.Name) || spec.UsesGatewayPage(file.Name)))],
+            Secrets =
+            [
+                .. all.Secrets.Where(file =>
+                    credentials.Contains(file.Name) || specs.Exists(spec => spec.UsesSecret(file.Name))),
+            ],
+            Configs =
+            [
+                .. all.Configs.Where(file =>
+                    specs.Exists(spec => spec.ConfigNames().Contains(file.Name) || spec.UsesGatewayPage(file.Name))),
+            ],
         };
     }
 }

@@ -18,7 +18,8 @@ internal sealed class PlanReport(StackChanges changes, IReadOnlyList<OneShotVerd
         if (change.Action == StackChangeDto.Remove && result is { Error.Code: ErrorCodes.InUse, Deferred: false }
             && changes.Manager.IsSubmission)
         {
-            changes.Kept.Add($"kept {change.Kind} {change.Name}: {result.Error.Message}. Run the command again later to "
+            changes.Kept.Add(
+                $"kept {change.Kind} {change.Name}: {result.Error.Message}. Run the command again later to "
                 + "remove it.");
             return;
         }
@@ -58,12 +59,14 @@ internal sealed class PlanReport(StackChanges changes, IReadOnlyList<OneShotVerd
         var image = change.Images[0].Split("@sha256:")[0];
         change.Summary = result switch
         {
-            { Error: { } error } => $"{(service.Stored is null ? $"{image}, which " : "")}depends on other changes: {error.Message}",
+            { Error: { } error } =>
+                $"{(service.Stored is null ? $"{image}, which " : "")}depends on other changes: {error.Message}",
             { Change: not null } when isSkipped => "no task would start",
             { Change.RunsAgain: true } => "the job would run again",
             { Change: { } diff } => $"{diff.Replaced} of {Tasks(diff.Tasks)} would be replaced",
             { Placement: { } plan } when plan.Placed == plan.Tasks => $"{image}, {Tasks(plan.Tasks)}",
-            { Placement: { } plan } => $"{image}, {plan.Placed} of {Tasks(plan.Tasks)} can be scheduled now: {plan.Next.Reason}",
+            { Placement: { } plan } =>
+                $"{image}, {plan.Placed} of {Tasks(plan.Tasks)} can be scheduled now: {plan.Next.Reason}",
             _ => image,
         };
 
@@ -96,7 +99,8 @@ internal sealed class PlanReport(StackChanges changes, IReadOnlyList<OneShotVerd
         var notices =
             from service in changes.MayRead("task") ? changes.Services : []
             where changes.GetsUploads(service)
-            where _shown.Exists(one => one.Name == service.Name && one.Action is StackChangeDto.None or StackChangeDto.Refresh)
+            where _shown.Exists(one =>
+                one.Name == service.Name && one.Action is StackChangeDto.None or StackChangeDto.Refresh)
             from task in changes.State.TasksOf(service.Stored!.Id).Values
             where RequiredUploads.AreMissing(changes.State, task)
             select $"{service.Name}: {task.Status.Notice}";

@@ -14,7 +14,8 @@ internal sealed class PlannedStack : IStackWrites
     private readonly CancellationToken _ct;
 
     /// <param name="onlyCompares">for the preview of a caller who may not write services</param>
-    public PlannedStack(ApiContext api, ManagerContext manager, List<StackChanges> all, bool onlyCompares, CancellationToken ct)
+    public PlannedStack(
+        ApiContext api, ManagerContext manager, List<StackChanges> all, bool onlyCompares, CancellationToken ct)
     {
         (_api, _manager, _ct) = (api, manager, ct);
         _namespaces = all.ConvertAll(changes => (changes, new StackWrites(changes, _writes).Indexes));
@@ -37,8 +38,11 @@ internal sealed class PlannedStack : IStackWrites
             Commit = document.Commit,
             ClientLogin = document.ClientLogin,
         };
-        // A service can be compared only if the objects that it uses exist. The caller learns nothing from their creation.
-        _batch = new(api, manager, deployment, ct, request => onlyCompares && IsPrerequisite(request) ? Caller.Local : manager.Caller);
+        // A service can be compared only if the objects that it uses exist. The caller learns nothing from their
+        // creation.
+        _batch = new(
+            api, manager, deployment, ct,
+            request => onlyCompares && IsPrerequisite(request) ? Caller.Local : manager.Caller);
 
         static bool IsPrerequisite(DeploymentRequestDto request) =>
             request.Action is "create namespace" or "create network" or "create secret" or "create config";
@@ -79,7 +83,8 @@ internal sealed class PlannedStack : IStackWrites
             foreach (var index in outcome.Order!.Where(indexes.Contains))
                 report.Add(_writes[index], results[index]);
             changes.Warnings.AddRange(commit?.Warnings.GetValueOrDefault(ns) ?? []);
-            return report.ToDto() with { Revision = commit?.Revisions.TryGetValue(ns, out var number) == true ? number : null };
+            var revision = commit?.Revisions.GetValueOrDefault(ns);
+            return report.ToDto() with { Revision = revision > 0 ? revision : null };
         }
     }
 
@@ -88,7 +93,8 @@ internal sealed class PlannedStack : IStackWrites
     {
         write.Tolerates = error => write.Service is null || error.Status == StatusCodes.Status409Conflict;
         if (write.Service is { } service)
-            write.Request.Action = service.Stored is null ? DeploymentRoutes.PlaceService : DeploymentRoutes.CompareService;
+            write.Request.Action =
+                service.Stored is null ? DeploymentRoutes.PlaceService : DeploymentRoutes.CompareService;
     }
 
     private ApiException Refusal(List<KeyValuePair<int, ApiException>> errors)
@@ -98,9 +104,11 @@ internal sealed class PlannedStack : IStackWrites
             var (write, error) = (_writes[pair.Key], pair.Value);
             var (status, fix) = write.Explain?.Invoke(error) ?? (error.Status, null);
             var ns = write.Request.Namespace ?? _manager.Caller.Namespace;
-            return (Status: status, Dto: new ErrorCauseDto { Namespace = ns, Message = $"{write.Subject}: {error.Message}", Fix = fix });
+            return (Status: status,
+                Dto: new ErrorCauseDto { Namespace = ns, Message = $"{write.Subject}: {error.Message}", Fix = fix });
         });
-        var (first, message) = (errors[0].Value, $"{_namespaces[0].Changes.CountErrors(errors.Count)}, so nothing was sent");
+        var (first, message) =
+            (errors[0].Value, $"{_namespaces[0].Changes.CountErrors(errors.Count)}, so nothing was sent");
         return new(causes[0].Status, message, causes[0].Status == first.Status ? first.Code : null)
         {
             Causes = causes.ConvertAll(cause => cause.Dto),

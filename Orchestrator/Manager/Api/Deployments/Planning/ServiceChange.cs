@@ -48,7 +48,8 @@ internal sealed class ServiceChange
 
     /// <inheritdoc cref="StackChangeDto.Resumes"/>
     public bool Resumes => Stored is not null
-        && ServiceMapper.UpdateStatusOf(_changes.State, Stored) is { State: "paused" or "rollback_paused", Canary: null or 0 };
+        && ServiceMapper.UpdateStatusOf(_changes.State, Stored)
+            is { State: "paused" or "rollback_paused", Canary: null or 0 };
 
     public IEnumerable<string> AwaitedJobs => WritePrerequisites.AwaitedJobs(Desired.Labels);
 }

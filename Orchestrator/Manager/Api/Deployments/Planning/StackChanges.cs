@@ -10,7 +10,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>The differences between the desired objects of one namespace and a snapshot, and the messages about them.
-/// The lists include the objects that do not change. Reading a kind of object needs the permission to list it.</summary>
+/// The lists include the objects that do not change. Reading a kind of object needs the permission to list it.
+/// </summary>
 internal sealed class StackChanges
 {
     /// <param name="dryRun">before any write is staged</param>
@@ -40,7 +41,8 @@ internal sealed class StackChanges
             .. Desired.Secrets.Select(file => FileChange.Of(this, FileKind.Secret, file)),
             .. Desired.Configs.Select(file => FileChange.Of(this, FileKind.Config, file)),
         ];
-        Backups = [.. Desired.BackupPolicies.Select(policy => new BackupPolicyChange(policy, PolicyOf(policy.Spec.Volume)))];
+        Backups =
+            [.. Desired.BackupPolicies.Select(policy => new BackupPolicyChange(policy, PolicyOf(policy.Spec.Volume)))];
         Undeclared = document.Only is null ? [.. FindUndeclared()] : [];
         Removals = [.. Desired.Removals.Where(CanRemove).Union(document.Prune ? Undeclared : [])];
     }
@@ -69,7 +71,8 @@ internal sealed class StackChanges
     /// <summary>The services that the stack has now.</summary>
     public List<Service> Deployed { get; }
 
-    /// <summary>Also those that <see cref="DesiredStackDto.Only"/> omits, on which the others' specs can depend.</summary>
+    /// <summary>Also those that <see cref="DesiredStackDto.Only"/> omits, on which the others' specs can depend.
+    /// </summary>
     public List<ServiceChange> AllServices { get; }
 
     public List<ServiceChange> Services { get; }
@@ -143,10 +146,11 @@ internal sealed class StackChanges
 
     public static string At(string? location, string text) => location is null ? text : $"{location}: {text}";
 
-    public void RequireBasis()
+    /// <param name="stored">without the revision that a submission adds for the changes of other commands</param>
+    public void RequireBasis(StateSnapshot stored)
     {
-        if (Document.Basis is { } basis && (RequestBatch.WasDeployedSince(State, Stack, basis)
-            || Services.Exists(change => change.Stored is { } stored && RequestBatch.WasWrittenSince(State, stored, basis))))
+        if (Document.Basis is { } basis && (RequestBatch.WasDeployedSince(stored, Stack, basis)
+            || Services.Exists(change => change.Stored is { } one && RequestBatch.WasWrittenSince(stored, one, basis))))
             throw ApiException.Conflict($"stack {Stack} was changed meanwhile", ErrorCodes.DeploymentOutdated);
     }
 
@@ -155,15 +159,19 @@ internal sealed class StackChanges
     {
         if (Stack == StackLabels.Applied) // each command covers only some of its objects
             return;
-        foreach (var name in Document.Prune ? Deployed.Select(one => one.Spec.Name).Intersect(Desired.DisabledServices) : [])
+        var disabled = Deployed.Select(one => one.Spec.Name).Intersect(Desired.DisabledServices);
+        foreach (var name in Document.Prune ? disabled : [])
             Kept.Add($"service {name} is neither updated nor pruned, because its profile is not enabled. To remove it, "
                 + $"run: swarmnet service rm {name}");
-        var orphans = Undeclared.Except(Removals).Where(one => one.Kind == StackChangeDto.Service).Select(one => one.Name);
+        var orphans = Undeclared.Except(Removals).Where(one => one.Kind == StackChangeDto.Service)
+            .Select(one => one.Name);
         if (string.Join(", ", orphans) is { Length: > 0 } names)
-            Kept.Add($"these services are not in the files, and stay as they are: {names}. To remove them, add --prune");
+            Kept.Add(
+                $"these services are not in the files, and stay as they are: {names}. To remove them, add --prune");
     }
 
-    /// <summary>A backup policy that a command has taken over protects data that the stack no longer decides on.</summary>
+    /// <summary>A backup policy that a command has taken over protects data that the stack no longer decides on.
+    /// </summary>
     private bool CanRemove(RemovalDto removal) =>
         removal.Kind != StackChangeDto.BackupPolicy || PolicyOf(removal.Name)?.Stack == Stack;
 
@@ -173,14 +181,17 @@ internal sealed class StackChanges
         return
         [
             // As in Docker Compose, the services of a disabled profile are not orphans.
-            .. Others(StackChangeDto.Service, Deployed.Where(one => IsPrunable(one.Spec.Labels)).Select(one => one.Spec.Name),
+            .. Others(
+                StackChangeDto.Service, Deployed.Where(one => IsPrunable(one.Spec.Labels)).Select(one => one.Spec.Name),
                 Services.Select(change => change.Name).Concat(Desired.DisabledServices)),
             .. Others(StackChangeDto.ServiceName,
-                stack.ServiceNames.Where(one => MayRead("service-name") && IsPrunable(one.Spec.Labels)).Select(one => one.Spec.Name),
+                stack.ServiceNames.Where(one => MayRead("service-name") && IsPrunable(one.Spec.Labels))
+                    .Select(one => one.Spec.Name),
                 Desired.ServiceNames.Select(name => name.Spec.Name)),
             .. Others(StackChangeDto.Secret, FromManifests(FileKind.Secret), Desired.Secrets.Select(file => file.Name)),
             .. Others(StackChangeDto.Config, FromManifests(FileKind.Config), Desired.Configs.Select(file => file.Name)),
-            .. Others(StackChangeDto.BackupPolicy, StoredPolicies.Where(one => one.Stack == Stack).Select(one => one.Volume),
+            .. Others(
+                StackChangeDto.BackupPolicy, StoredPolicies.Where(one => one.Stack == Stack).Select(one => one.Volume),
                 Backups.Select(change => change.Volume)),
         ];
 
@@ -194,6 +205,7 @@ internal sealed class StackChanges
             select file.Name;
 
         static IEnumerable<RemovalDto> Others(string kind, IEnumerable<string> stored, IEnumerable<string?> declared) =>
-            stored.Except(declared).Order(StringComparer.Ordinal).Select(name => new RemovalDto { Kind = kind, Name = name! });
+            stored.Except(declared).Order(StringComparer.Ordinal)
+                .Select(name => new RemovalDto { Kind = kind, Name = name! });
     }
 }

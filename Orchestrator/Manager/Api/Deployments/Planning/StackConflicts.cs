@@ -17,17 +17,20 @@ internal static class StackConflicts
         {
             var specs = remounted.ConvertAll(change => change.Desired);
             throw changes.Refusal(
-                StatusCodes.Status409Conflict, StorageChange.Problem(specs), [StorageChange.Cause], StorageChange.Fix(specs));
+                StatusCodes.Status409Conflict, StorageChange.Problem(specs), [StorageChange.Cause],
+                StorageChange.Fix(specs));
         }
         // A shared network belongs to no stack.
         var networks = changes.Desired.Networks.Where(network => !network.Shared)
             .Select(planned => (Planned: planned, Found: FindInCluster(changes, planned))).ToList();
-        var local = networks.Exists(pair => pair.Found is null) && NetworkPrivileges.MayReadLocal(changes.Manager.Caller)
+        var local = networks.Exists(pair => pair.Found is null)
+            && NetworkPrivileges.MayReadLocal(changes.Manager.Caller)
             && api.Node.Networks is { } engine ? await engine.ListAsync(ct) : [];
         (string? Location, string? Text)[] errors =
         [
             .. networks.Select(pair => (pair.Planned.Location, ProblemOf(changes, pair.Planned, pair.Found
-                ?? PredefinedNetworks.All.Concat(local).FirstOrDefault(one => IsMeant(pair.Planned, one.Name, one.Id))))),
+                ?? PredefinedNetworks.All.Concat(local)
+                    .FirstOrDefault(one => IsMeant(pair.Planned, one.Name, one.Id))))),
             .. changes.Files.Select(file => (file.Planned.Location, ProblemOf(changes, file))),
             .. changes.Services.Select(service => (service.Planned.Location, ProblemOf(changes, service))),
             .. changes.Desired.ServiceNames.Select(name => (name.Location, ProblemOf(changes, name.Spec))),
@@ -69,7 +72,8 @@ internal static class StackConflicts
         if (StackChanges.StackOf(network.Labels) == changes.Stack)
         {
             if (string.Join(", ", Differences(planned, network)) is { Length: > 0 } fields)
-                changes.Kept.Add($"{fields}: network {name} already exists with different settings, and networks cannot "
+                changes.Kept.Add(
+                    $"{fields}: network {name} already exists with different settings, and networks cannot "
                     + $"be changed. To recreate it, first run swarmnet stack rm {changes.Stack}");
             return null;
         }
@@ -78,7 +82,8 @@ internal static class StackConflicts
         var problem = $"network {name} belongs to the Compose project {SanitizedText.Of(project)}: run docker compose "
             + "down before you deploy";
         // Users need the preview before they remove the project, to learn which data they must copy.
-        if (!changes.Document.Placement || changes.Manager.IsSubmission || network.Scope != PredefinedNetworks.LocalScope)
+        if (!changes.Document.Placement || changes.Manager.IsSubmission
+            || network.Scope != PredefinedNetworks.LocalScope)
             return problem;
         changes.Warnings.Add(problem);
         return null;

@@ -24,7 +24,8 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups)
             StatusCodes.Status502BadGateway,
             failures[true].Select(pair => (pair.First.Service.Planned.Location, $"{pair.First.Service.Subject}: "
                 + $"{pair.First.Tag} may have a newer image, but cannot be resolved: {pair.Second!.Message}")),
-            string.Join('\n', failures[true].Select(pair => LoginHint(pair.First, pair.Second!)).OfType<string>().Distinct()
+            string.Join(
+                '\n', failures[true].Select(pair => LoginHint(pair.First, pair.Second!)).OfType<string>().Distinct()
                 .Append("To keep the deployed images, add --resolve-image changed")));
         changes.Warnings.AddRange(failures[false].Select(pair => KeepOrUnpin(pair.First, pair.Second!)).Distinct());
         WarnOfTags();
@@ -56,7 +57,8 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups)
                 var found = await lookups.ResolveAsync(changes.Manager, use.Tag, auth, ct);
                 use.Container.Image = name.PinnedTo(found.Digest);
                 if (!found.Platforms.IsEmpty)
-                    platforms = [.. found.Platforms.Select(one => new PlatformDto { Os = one.Os, Architecture = one.NodeArchitecture }).Distinct()];
+                    platforms = [.. found.Platforms.Select(one =>
+                        new PlatformDto { Os = one.Os, Architecture = one.NodeArchitecture }).Distinct()];
             }
             catch (ApiException e) when (e.Status != StatusCodes.Status503ServiceUnavailable)
             {
@@ -101,13 +103,15 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups)
     {
         var buildable = changes.Document.BuildableImages ?? [];
         var built = buildable.Select(image => ImageName.NamesOf(image)[^1]).ToHashSet();
-        var images = changes.Services.Select(change => change.Desired.TaskTemplate!.ContainerSpec!.Image ?? "").Distinct();
+        var images = changes.Services.Select(change => change.Desired.TaskTemplate!.ContainerSpec!.Image ?? "")
+            .Distinct();
         foreach (var image in images)
         {
             var tag = image.Split('@')[0];
             // A tag that was pushed to the nodes shadows the same tag in the registry that it names.
             if (PushedReference.IsPushed(image) && !built.Contains(ImageName.NamesOf(tag)[^1])
-                && ImageName.TryParse(tag, out var name) && tag.StartsWith($"{name.Registry}/", StringComparison.Ordinal))
+                && ImageName.TryParse(tag, out var name)
+                && tag.StartsWith($"{name.Registry}/", StringComparison.Ordinal))
                 changes.Warnings.Add($"{tag} is the image that was pushed to the nodes. To take it from its registry, "
                     + $"run swarmnet image untag {tag}, and deploy again");
             // Docker Compose builds an image that it cannot pull. Otherwise the client warns of each build section.

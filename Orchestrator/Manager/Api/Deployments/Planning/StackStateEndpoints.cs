@@ -31,8 +31,12 @@ internal sealed class StackStateEndpoints(ApiContext context)
         var project = new ProjectStateDto
         {
             Index = state.Index,
-            Services = [.. objects.Services.Select(one => ServiceMapper.ToDto(state, one, caller, manager.Time.GetUtcNow()))],
-            Secrets = caller.Has(new(Verb.Read, "secret")) ? FilesOf(state.Secrets.Values.Where(objects.Owns), caller) : [],
+            Services =
+            [
+                .. objects.Services.Select(one => ServiceMapper.ToDto(state, one, caller, manager.Time.GetUtcNow())),
+            ],
+            Secrets =
+                caller.Has(new(Verb.Read, "secret")) ? FilesOf(state.Secrets.Values.Where(objects.Owns), caller) : [],
             Paths = new PathEndpoints(context).List(state, manager.Namespace, stack),
             Volumes = caller.Has(new(Verb.Read, "volume"))
                 ? [.. new VolumeView(state).Describe(state.Volumes.Values).Select(volume => volume.Name)]
@@ -48,7 +52,8 @@ internal sealed class StackStateEndpoints(ApiContext context)
         // The request's own namespace may not exist yet.
         var manager = (context.Manager ?? throw NodeRoleErrors.NotManager(context.Node.Status)).For(http);
         var (all, current) = (manager.Store.Current, manager.Caller.Namespace);
-        var names = http.Request.Query["namespace"].Select(name => string.IsNullOrEmpty(name) ? current : name).Distinct()
+        var names = http.Request.Query["namespace"].Select(name => string.IsNullOrEmpty(name) ? current : name)
+            .Distinct()
             .Where(name => name == Namespaces.Default || all.All(StoredKinds.Namespaces).ContainsKey(name));
         var gateway = GatewayPorts.PlacementOf(all);
         var result = new ManifestStateDto
@@ -69,8 +74,15 @@ internal sealed class StackStateEndpoints(ApiContext context)
             return new()
             {
                 Name = name,
-                Services = [.. state.Services.Values.Select(one => ServiceMapper.ToDto(state, one, caller, manager.Time.GetUtcNow()))],
-                ServiceNames = [.. state.All(StoredKinds.ServiceNames).Values.Select(one => ServiceNameMapper.ToDto(state, one))],
+                Services =
+                [
+                    .. state.Services.Values.Select(one =>
+                        ServiceMapper.ToDto(state, one, caller, manager.Time.GetUtcNow())),
+                ],
+                ServiceNames =
+                [
+                    .. state.All(StoredKinds.ServiceNames).Values.Select(one => ServiceNameMapper.ToDto(state, one)),
+                ],
                 Secrets = FilesOf(state.Secrets.Values, caller),
                 Configs = FilesOf(state.Configs.Values, caller),
             };

@@ -73,9 +73,11 @@ internal sealed class StackWrites
         return write;
     }
 
-    private PlannedWrite Add(string action, string name, JsonElement? body, string subject, IEnumerable<int>? after = null)
+    private PlannedWrite Add(
+        string action, string name, JsonElement? body, string subject, IEnumerable<int>? after = null)
     {
-        int[] first = [.. Earlier("create namespace", [_changes.Name]), .. Earlier("update namespace", [_changes.Name])];
+        int[] first =
+            [.. Earlier("create namespace", [_changes.Name]), .. Earlier("update namespace", [_changes.Name])];
         var request = new DeploymentRequestDto
         {
             Action = action, Namespace = _changes.Name, Name = name, Body = body, After = [.. first.Union(after ?? [])],
@@ -170,7 +172,8 @@ internal sealed class StackWrites
             return (StatusCodes.Status404NotFound, null);
         return _changes.Services.Exists(change => GatewayOptions.Certificates.Read(change.Current?.Labels)
             .Contains(file.Name, StringComparer.OrdinalIgnoreCase))
-            ? (StatusCodes.Status409Conflict, "To change domains together with their certificate, give the secret a new name.")
+            ? (StatusCodes.Status409Conflict,
+                "To change domains together with their certificate, give the secret a new name.")
             : (error.Status, null);
     }
 
@@ -180,7 +183,8 @@ internal sealed class StackWrites
         var newWriters = new WriterHandover<ServiceSpecDto>(
             _changes.Services.Select(change => (change.Current, change.Desired)), WrittenVolumes);
         return _changes.Removals.FindAll(removal => removal.Kind == StackChangeDto.Service
-            && _changes.State.ServiceNamed(removal.Name) is { } service && newWriters.Replaces(_changes.SpecOf(service)));
+            && _changes.State.ServiceNamed(removal.Name) is { } service
+            && newWriters.Replaces(_changes.SpecOf(service)));
 
         static IEnumerable<string> WrittenVolumes(ServiceSpecDto? spec) =>
             from mount in spec?.Mounts() ?? []
@@ -205,7 +209,8 @@ internal sealed class StackWrites
         write.Request.Query = new Dictionary<string, string> { ["retain"] = "1" }; // keeps a copy for a rollback
         // Earlier specs may still refer to the file, so that a failed update can be rolled back. The error lists the
         // services whose current specs use it, which make it a real conflict.
-        write.Tolerates = error => error is { Code: ErrorCodes.InUse, ConflictsWith: null } && _changes.Services.Count > 0;
+        write.Tolerates = error =>
+            error is { Code: ErrorCodes.InUse, ConflictsWith: null } && _changes.Services.Count > 0;
     }
 
     /// <summary>Ties each service with bind mounts to the node that has its data, unless no service changes.</summary>
