@@ -29,7 +29,7 @@ public sealed class StackWaitTests
     public async Task Deploy_waits_until_all_services_run()
     {
         Deployed(db: Pending);
-        Deployed().On("GET /tasks", $"[{Task("web")}]").On("GET /tasks", $"[{Task("web")},{Task("db")}]");
+        Deployed().On("GET /tasks", $"[{Task("web")}]").On("GET /tasks", $"[{Task("web")}]").On("GET /tasks", $"[{Task("web")},{Task("db")}]");
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((0, "")), outcome.Error);
         Assert.That(outcome.Error, Does.Contain("shop_db: 0 out of 1 tasks\n").And.EndWith("overall progress: 2 out of 2 services\n"));

@@ -46,15 +46,12 @@ public sealed class DeploymentPlanTests
     public async Task A_service_that_changes_between_planning_and_commit_is_compared_again()
     {
         await _rig.OkAsync(Deploy, Compose("web:"));
-        _rig.Host.Proposer.Meanwhile = () =>
-        {
-            var stored = _rig.Host.State.Services.Values.Single();
-            var scaled = stored.Spec with { Mode = stored.Spec.Mode with { Replicas = 3 } };
-            return Transaction.Of([.. Revisions.Revise(_rig.Host.State, stored, scaled, DateTimeOffset.UnixEpoch)]);
-        };
-        await _rig.OkAsync(Deploy, Compose("web: deploy: { replicas: 1 }", "other:"));
+        var stored = _rig.Host.State.Services.Values.Single();
+        var forced = stored.Spec with { Template = stored.Spec.Template with { ForceUpdate = 5 } };
+        _rig.Host.Proposer.Meanwhile = () => Transaction.Of(Change.Update(stored with { Spec = forced }));
+        await _rig.OkAsync(Deploy, Compose("web: deploy: { replicas: 2 }"));
         var web = _rig.Host.State.In("blue").ServiceNamed("shop_web")!;
-        Assert.That((web.Revision, web.Spec.Mode.Replicas), Is.EqualTo((3, 1)));
+        Assert.That((web.Spec.Template.ForceUpdate, web.Spec.Mode.Replicas), Is.EqualTo((5, 2)));
     }
 
     [Test]

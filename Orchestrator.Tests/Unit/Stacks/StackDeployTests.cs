@@ -1,5 +1,6 @@
 using System.Text;
 using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Access;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
@@ -61,7 +62,7 @@ public sealed class StackDeployTests
         folder.Files["token.txt"] = "new";
         Assert.That(await folder.RunAsync(Deploy),
             Is.EqualTo(new CliOutcome(0, $"Updating secret shop_token\nUpdating service shop_web (id: {Web.Id})\n", "")));
-        var secret = host.State.Secrets[Web.Spec.Template.Container.Secrets.Single().Id];
+        var secret = host.State.Secrets[Web.Spec.Template.Container.Secrets.Single().Id.Value];
         Assert.That((secret.Number, Encoding.UTF8.GetString(secret.Data.Span)), Is.EqualTo((2, "new")));
     }
 

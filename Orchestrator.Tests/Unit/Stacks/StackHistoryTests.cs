@@ -67,6 +67,7 @@ public sealed class StackHistoryTests
         Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 unfinished"));
         if (isRepeated)
             Expect(200, await _cluster.Host.PostAsync($"{Route}/finish?rollback=0", ""));
+        await _cluster.Host.CompleteDeploymentsAsync();
         await _cluster.OkAsync(Rollback);
         await _cluster.Host.CompleteDeploymentsAsync();
         AssertVersion(1);
