@@ -90,9 +90,9 @@ public sealed class StackDeployTests
             - service shop_old
             + secret shop_token
             ~ service shop_web: 0 of 0 tasks would be replaced
-                Labels.com.docker.stack.image: nginx:0 -> nginx:1
+                stack.image: nginx:0 -> nginx:1
                 ContainerSpec.Image: nginx:0 -> nginx:1
-                ContainerSpec.Secrets: + shop_token
+                secret shop_token: + version 1, at token
             Nothing was changed. Services: 0 to create, 1 to change, 1 to remove.
 
             """, "")));
