@@ -19,6 +19,8 @@ public sealed class NamespaceScopeTests
         ["Certificates/DnsDomainWrites.cs"] = "resolves the secrets of settings that need a cluster-wide role",
         ["Deployments/DeploymentRoutes.cs"] = "only compares the dry run's state before and after a request",
         ["Deployments/DryRunCluster.cs"] = "copies the state for handlers, which scope it",
+        ["Deployments/Planning/StackChanges.cs"] = "reads the row of a namespace in which the caller has a role",
+        ["Deployments/Planning/StackStateEndpoints.cs"] = "scopes each namespace, after checking the caller's permissions in it",
         ["Doctor/DoctorEndpoints.cs"] = "needs a permission that only cluster-wide roles have",
         ["Doctor/ProblemView.cs"] = "filters each problem by its namespace",
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",

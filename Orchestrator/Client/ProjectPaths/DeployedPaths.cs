@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.ProjectPaths;

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks.Planning;
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

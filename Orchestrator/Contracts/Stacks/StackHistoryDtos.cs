@@ -1,5 +1,3 @@
-using Orchestrator.Core.Model;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>A deployment or rollback of a stack.</summary>

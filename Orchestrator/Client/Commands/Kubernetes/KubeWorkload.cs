@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;

@@ -3,7 +3,6 @@ using System.Text;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;

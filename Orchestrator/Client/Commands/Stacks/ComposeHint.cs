@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Model;
 
 namespace Orchestrator.Client.Commands.Stacks;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Core.Model;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Orchestrator.Core.Model;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 

@@ -27,7 +27,7 @@ internal static class AbsoluteFolders
                 || await manager.PathSearch.RunAsync(manager, [path], ct) is not { OnLocalDisk: true } locations)
                 continue;
             if (manager.IsSubmission) // an older manager would not keep the service on its node
-                ClusterFormat.Require(manager, Formats.Current);
+                ClusterFormat.RequireCurrent(manager);
             if (locations is { Nodes.Count: 0, IsComplete: true })
                 foreach (var bind in bindsOfPath)
                     bind.AllowCreation();

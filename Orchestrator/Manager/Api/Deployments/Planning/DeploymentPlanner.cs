@@ -46,7 +46,7 @@ internal sealed class DeploymentPlanner(
         };
         var (planned, outcome) = await run.RunAsync(async dryRun =>
         {
-            var document = copyDocument();
+            var document = Interlocked.Exchange(ref first, null) ?? copyDocument();
             List<StackChanges> all = [];
             foreach (var ns in document.Namespaces)
             {

@@ -36,8 +36,9 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
         for (var previous = JsonTokenType.None; reader.Read(); previous = reader.TokenType)
             if (reader.TokenType == JsonTokenType.Null && previous != JsonTokenType.PropertyName)
                 throw ApiException.Bad("invalid JSON: a list must not contain null");
-        Validate(Copy());
-        return Copy;
+        var unused = Copy();
+        Validate(unused);
+        return () => Interlocked.Exchange(ref unused, null) ?? Copy();
 
         DesiredStackDto Copy() => JsonSerializer.Deserialize(json, DeploymentJson.Wire.DesiredStackDto)!;
     }

@@ -19,8 +19,8 @@ internal sealed class StackChanges
     {
         Manager = dryRun.For(dryRun.Caller.In(desired.Name), new(Verb.Read, "service"));
         (Stack, Document, State) = (stack, document, Manager.State);
-        IsNew = Name != Namespaces.Default && !State.AllNamespaces.All(StoredKinds.Namespaces).ContainsKey(Name);
-        if ((IsNew && !desired.Create) || !(IsNew || Manager.Caller.HasRoleIn(Name)))
+        Row = State.AllNamespaces.All(StoredKinds.Namespaces).GetValueOrDefault(Name);
+        if ((IsNew && !desired.Create) || !Manager.Caller.HasRoleIn(Name))
             throw Refusal(
                 StatusCodes.Status404NotFound, $"namespace {Name} does not exist, or you have no role in it", [],
                 $"Add a Namespace object to the manifests, or run: swarmnet namespace create {Name}");
@@ -62,7 +62,10 @@ internal sealed class StackChanges
     /// <summary>The namespace's name.</summary>
     public string Name => Manager.Caller.Namespace;
 
-    public bool IsNew { get; }
+    /// <summary>Null if the namespace is new, or is the default one and has no settings.</summary>
+    public ClusterNamespace? Row { get; }
+
+    public bool IsNew => Row is null && Name != Namespaces.Default;
 
     public bool IsFromManifests => Document.Semantics == DesiredStackDto.Kubernetes;
 

@@ -89,8 +89,7 @@ internal sealed class StackWrites
 
     private void AddNamespace()
     {
-        var quota = _changes.Desired.Quota;
-        var stored = _changes.State.AllNamespaces.All(StoredKinds.Namespaces).GetValueOrDefault(_changes.Name)?.Quota;
+        var (quota, stored) = (_changes.Desired.Quota, _changes.Row?.Quota);
         var changed = new QuotaDto
         {
             NanoCpus = Changed(quota?.NanoCpus, stored?.NanoCpus),
