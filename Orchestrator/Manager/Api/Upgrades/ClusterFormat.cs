@@ -1,3 +1,4 @@
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Api.Upgrades;
