@@ -435,10 +435,9 @@ public sealed class DeploymentOutcomeTests
 
     [TestCase("web: {image: web, restart: 'no', healthcheck: {test: [CMD, 'true']}}", "stays down once it is unhealthy")]
     [TestCase("web: {image: web, command: 'sh -c \"printf a\\nb\"'}", "lose their backslash")]
-    [TestCase("web: {image: web, environment: [KEPT_ONLY_IN_CI]}", "loses its variable KEPT_ONLY_IN_CI")]
     public async Task A_difference_from_Compose_gets_a_warning(string services, string warning)
     {
-        Assert.That(await DeployAsync("web: {image: web, environment: [KEPT_ONLY_IN_CI=1]}"), Does.Not.Contain(warning));
+        Assert.That(await DeployAsync("web: {image: web}"), Does.Not.Contain(warning));
         Assert.That(await DeployAsync(services), Does.Contain(warning));
     }
 

@@ -242,6 +242,41 @@ public sealed partial class PathTableTests
         Assert.That(Mounts, Is.EqualTo("shop_path.data"));
     }
 
+    [Test]
+    public async Task A_role_that_only_creates_services_records_the_paths_of_a_new_stack()
+    {
+        var deployer = await BecomeCreatorAsync();
+        await DeployAsync("a", "./data:/d");
+        _user = deployer;
+        Assert.That((await RunAsync("a", "./trial/data:/d")).Error, Does.Contain("it is unclear whether"));
+    }
+
+    [TestCase("./files", "./files", true)]
+    [TestCase("./data", "./data", false)]
+    [TestCase("../data", "../data", false)]
+    [TestCase("./data/wal", "./data/wal", false)]
+    [TestCase("./files", "./data", false)]
+    public async Task A_role_that_only_creates_services_adds_only_independent_paths(string path, string volume, bool isAdded)
+    {
+        await DeployAsync("a", "./data:/d");
+        var before = Tables.Single().Paths.Single();
+        await BecomeCreatorAsync();
+        Expect(200, await _user.PostAsync("/swarmnet/v1/stacks/shop/deploy", $$"""
+            {"ResolveImages":"never","PathTable":{"Paths":[{"Path":"{{path}}","Source":"{{before.Source}}","VolumePath":"{{volume}}"}]},
+             "Namespaces":[{"Services":[{"Spec":{"Name":"shop_new","TaskTemplate":{"ContainerSpec":{"Image":"app"} } } }]}]}
+            """));
+        RecordedPath[] added = isAdded ? [new() { Path = path, Source = "/dev/null", VolumePath = path }] : [];
+        Assert.That(Tables.Single().Paths, Is.EqualTo(added.Prepend(before)));
+    }
+
+    /// <returns>the previous user</returns>
+    private async Task<TestUser> BecomeCreatorAsync()
+    {
+        await _host.CreateRoleAsync("creator", "plan:service", "create:service", "create:network", "create:secret");
+        (var previous, _user) = (_user, await _host.CreateUserAsync("bob", "viewer", "creator"));
+        return previous;
+    }
+
     /// <returns>the volume that keeps the data, then the one that does not</returns>
     private static string[] SuggestionsOf(CliOutcome refusal)
     {

@@ -86,8 +86,9 @@ public static class CliApplication
             throw CliException.Usage(
                 $"the global --host and --namespace do not apply to \"swarmnet {command.Path}\"", null,
                 $"See: swarmnet {command.Path} --help");
-        var worksWithoutDaemon = words is ["context", _] or ["stack", "config"]
-            or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook];
+        var worksWithoutDaemon = words is ["context", _]
+                or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook]
+            || (words is ["stack", "config"] && parsed.GetValue<string[]>(CliCommand.ArgumentsName) is null or []);
         if (worksWithoutDaemon && context.FixedAddress is null)
             return RunOnceAsync(options, context, needsDaemon: false);
         var names = new AddressSelection(options, context).ContextName().Split(',');

@@ -193,7 +193,7 @@ internal static class Catalog
                     new("ls", "List the stacks") { Aliases = ["list"], Build = StackListCommand.Build },
                     new("services", "List the services of a stack") { Build = StackServices.Build },
                     new("ps", "List the tasks of a stack") { Build = StackTasks.Build },
-                    new("config", "Print the merged Compose files") { Build = StackConfig.Build },
+                    new("config", "Print the merged or the deployed files") { Build = StackConfig.Build },
                     new("logs", "Show the logs of a stack") { Build = StackLogs.Build },
                     new("rm", "Remove stacks") { Aliases = ["remove", "down"], Build = StackRemove.Build },
                 ],

@@ -35,6 +35,12 @@ public sealed class Manifest
     public string ToStoredText() =>
         YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, escapeDollars: false);
 
+    internal static StackSourceDto SourceOf(List<Manifest> all) => StoredSource.Of(
+        all.Select(one => one.Location.Source.Name),
+        hides => string.Join("---\n", all.Select(one => one.Kind == "Secret" || (hides && one.Kind == "ConfigMap")
+            ? one.ToStoredText()
+            : YamlWriter.Write((YamlMap)StoredSource.Rewrite(one.Body, one.Kind, hides), escapeDollars: false))));
+
     private YamlMap WithoutValues()
     {
         if (Body.Find(StoredKeys) is not null)

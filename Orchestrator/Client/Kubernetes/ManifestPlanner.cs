@@ -60,7 +60,7 @@ public static class ManifestPlanner
         return [.. objects.Values];
     }
 
-    private static string NamespaceOf(Manifest manifest, string fallback)
+    internal static string NamespaceOf(Manifest manifest, string fallback)
     {
         if (manifest.Kind == "Namespace")
             return manifest.Name;

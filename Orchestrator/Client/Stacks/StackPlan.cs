@@ -59,6 +59,10 @@ public sealed record StackPlan
     /// <summary>Images that have a <c>build</c> section, but are not built by this deployment.</summary>
     public ImmutableHashSet<string> BuildableImages { get; init; } = [];
 
+    public StackSourceDto? Source { get; init; }
+
+    public ImmutableArray<VariableUseDto> Variables { get; init; } = [];
+
     public required ImmutableArray<ComposeProblem> Warnings { get; init; }
 }
 

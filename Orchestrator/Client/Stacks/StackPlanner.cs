@@ -16,7 +16,7 @@ public static class StackPlanner
     {
         var problems = new ProblemList();
         var files = StackFiles.Of(input, problems, noInterpolate: false);
-        var plan = Plan(new Section(files.Read(), "", problems), input, files.Project);
+        var plan = Plan(files.Read(), problems, input, files.Project);
         return problems.HasErrors ? throw new ComposeException(problems.All) : plan with { Warnings = problems.All };
     }
 
@@ -47,8 +47,9 @@ public static class StackPlanner
         return (variables.Find(FileVariable) ?? "").Split(separator, StringSplitOptions.RemoveEmptyEntries);
     }
 
-    private static StackPlan Plan(Section root, ComposeInput input, ProjectSources project)
+    private static StackPlan Plan(YamlMap merged, ProblemList problems, ComposeInput input, ProjectSources project)
     {
+        var root = new Section(merged, "", problems);
         root.Text("version"); // these two have no effect, but a key that is not read is reported as unknown
         root.Text("name");
         root.Ignore("models", "run the model as a service instead");
@@ -104,6 +105,8 @@ public static class StackPlanner
                 path => path.Value is ['~', ..] ? path.Value.TrimEnd('/') : Relative(path.Key, folder),
                 StringComparer.Ordinal),
             Warnings = [],
+            Source = StoredSource.Of(merged, folder, [.. input.Files, .. input.EnvironmentFiles]),
+            Variables = [.. VariableUses.Of(merged, stack)],
         };
     }
 

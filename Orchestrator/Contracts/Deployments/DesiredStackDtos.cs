@@ -95,6 +95,12 @@ public sealed record DesiredNamespaceDto
 
     /// <summary>The objects to remove even without pruning.</summary>
     public IReadOnlyList<RemovalDto> Removals { get; set; } = [];
+
+    /// <summary>Stored with the revision.</summary>
+    public StackSourceDto? Source { get; set; }
+
+    /// <summary>An unset variable that would empty a deployed value fails the deployment.</summary>
+    public IReadOnlyList<VariableUseDto> Variables { get; set; } = [];
 }
 
 public sealed record DesiredServiceDto

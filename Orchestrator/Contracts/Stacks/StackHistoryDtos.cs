@@ -137,6 +137,7 @@ public sealed record IgnoredHostAccessDto
 
 [JsonSerializable(typeof(IReadOnlyList<StackRevisionDto>))]
 [JsonSerializable(typeof(StackRollbackDto))]
+[JsonSerializable(typeof(StackSourceDto))]
 [JsonSerializable(typeof(IgnoredHostAccessDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class StackHistoryJson : JsonSerializerContext

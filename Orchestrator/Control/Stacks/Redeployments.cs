@@ -39,6 +39,10 @@ internal static class Redeployments
         {
             HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
             TagBaselines = incoming.TagBaselines, CheckedServices = incoming.CheckedServices,
+            // Only a whole deployment shows that its files describe these objects better.
+            Source = incoming.Source is { IsOutdated: false, Only: [] } whole
+                ? whole
+                : newest.Source ?? incoming.Source,
             StartedOneShots = [.. newest.StartedOneShots.Union(incoming.StartedOneShots)],
             Services = incoming.Services.RemoveAll(item => !keptNames.Contains(item.Spec.Name)),
         };
@@ -52,6 +56,7 @@ internal static class Redeployments
             return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
                 && newest.TagBaselines.SequenceEqual(merged.TagBaselines)
                 && newest.CheckedServices.SequenceEqual(merged.CheckedServices)
+                && Canonical.Same(newest.Source ?? new(), merged.Source ?? new())
                 && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;
         // Otherwise both revisions must be equal. IsRedeployment has already compared the specs of their services.
         return Canonical.Same(newest with { Services = [] }, merged with { Services = [] })

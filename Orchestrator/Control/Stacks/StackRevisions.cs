@@ -67,6 +67,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public StackRevision Snapshot(StackRevision revision)
     {
         var snapshot = DeployedImages.Record(WithCurrentObjects(revision), Finished.LastOrDefault(), All);
+        if (revision is { Source: null, RollbackTo: null } && Finished.LastOrDefault()?.Source is { } earlier)
+            snapshot = snapshot with { Source = earlier with { IsOutdated = true } };
         return snapshot with { TagBaselines = TagBaselines.OfNewest([.. All, snapshot]) };
     }
 

@@ -72,6 +72,16 @@ public sealed class OpenApiTests
         var query = route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "";
         if (route.EndsWith("/deployment", StringComparison.Ordinal))
             query = "?revision=1";
+        if (route.EndsWith("/source", StringComparison.Ordinal))
+        {
+            await _host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
+            var deployed = await _host.PostAsync("/swarmnet/v1/stacks/web/deploy", """
+                {"ResolveImages":"never","Namespaces":[{"Source":{"Files":["-"],"Redacted":"services: {}"},
+                 "Services":[{"Spec":{"Name":"web_new","Labels":{"com.docker.stack.namespace":"web"},
+                  "TaskTemplate":{"ContainerSpec":{"Image":"app"}}}}]}]}
+                """);
+            Assert.That(deployed.Status, Is.EqualTo(200), deployed.Body);
+        }
         if (route.EndsWith("/paths/nodes", StringComparison.Ordinal))
         {
             var nodes = new ScriptedNodes((_, _, stream) => ScriptedNodes.SendAsync(stream, new PathReport { HasAll = true }));

@@ -52,6 +52,12 @@ internal static class StackHistoryRoutes
             Parameters = [new("namespace", "Repeat it for each namespace. Empty: that of the request.")],
             Response = RouteBody.Of(DeploymentJson.Wire.ManifestStateDto),
         },
+        new($"GET {Path}/source", "getStackSource", "Show the files from which a stack was deployed")
+        {
+            Parameters = [Stack, ExtensionRoutes.ShowValues],
+            Response = RouteBody.Of(StackHistoryJson.Wire.StackSourceDto),
+            Errors = [404],
+        },
         new($"GET {Path}/deployment", "getDeployment", "Show the progress or outcome of a deployment")
         {
             Parameters = [Stack, new("revision", "Number of the deployment's revision.", "integer", Required: true)],

@@ -184,7 +184,7 @@ internal static class RolloutCommands
         foreach (var revision in await cli.Api.ListRevisionsAsync(workload.Service.Id, ct, showsValues))
         {
             var changes = (revision.Changes ?? []).Where(change => change.Field != $"Labels.{StackLabels.Image}");
-            var cause = string.Join("; ", changes.Select(SpecChanges.Line));
+            var cause = string.Join("; ", SpecChanges.Lines([.. changes]));
             table.Add(Numbers.Text(revision.Number), cause.Length > 0 ? cause : KubeRow.None);
         }
         cli.Out.WriteLine(workload.Name);

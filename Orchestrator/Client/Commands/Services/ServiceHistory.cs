@@ -22,7 +22,7 @@ internal static class ServiceHistory
         var table = new TextTable("REVISION", "MADE", "RUNNING", "CHANGE");
         foreach (var revision in revisions.Reverse())
         {
-            string[] changes = revision.Changes is { Count: > 0 } all ? [.. all.Select(SpecChanges.Line)]
+            string[] changes = revision.Changes is { Count: > 0 } all ? [.. SpecChanges.Lines(all)]
                 : [revision.Changes is null ? $"image {TextFormat.Image(revision.Image, false)}" : "none"];
             table.Add(
                 Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),

@@ -7,7 +7,7 @@ internal static class SpecChanges
 {
     public const string ShowValues = "--show-values";
 
-    private const int MaxValueLength = 60;
+    private const int MaxValueLength = 60, Context = 20;
 
     public static Option ShowValuesFlag =>
         Flag.Switch(ShowValues, "Show the values of changed variables; needs the permission to update services");
@@ -26,8 +26,8 @@ internal static class SpecChanges
             output.WriteLine("Nothing would change.");
             return;
         }
-        foreach (var change in plan.Changes)
-            output.WriteLine(Line(change));
+        foreach (var line in Lines(plan.Changes))
+            output.WriteLine(line);
         ServiceDefaults.Write(output, "Default ", plan.Defaults);
         output.WriteLine(plan.RunsAgain
             ? "Nothing was changed. The job would run again."
@@ -35,17 +35,33 @@ internal static class SpecChanges
     }
 
     /// <summary><c>Image: app:1 -> app:2</c>. Without a subject, uses the last two parts of the field path.</summary>
-    public static string Line(SpecChangeDto change)
+    public static IEnumerable<string> Lines(IReadOnlyList<SpecChangeDto> changes) => changes.Select(change =>
     {
-        var parts = change.Field.Split('.');
-        var field = change.Subject ?? string.Join('.', parts[Math.Max(0, parts.Length - 2)..]);
+        var field = change.Subject ?? string.Join('.', change.Field.Split('.').TakeLast(2));
+        var siblings = changes.Where(other => other.Field == change.Field);
         return change switch
         {
-            { Before: { } before, After: { } after } => $"{field}: {Truncate(before)} -> {Truncate(after)}",
-            { After: { } after } => $"{field}: + {Truncate(after)}",
-            _ => $"{field}: - {Truncate(change.Before ?? "")}",
+            { Before: { } before, After: { } after } =>
+                $"{field}: {Excerpt(before, [after])} -> {Excerpt(after, [before])}",
+            { After: { } after } => $"{field}: + {Excerpt(after, siblings.Select(other => other.Before))}",
+            _ => $"{field}: - {Excerpt(change.Before ?? "", siblings.Select(other => other.After))}",
         };
-    }
+    });
 
-    private static string Truncate(string value) => TextFormat.Truncate(value, MaxValueLength);
+    /// <summary>Shortens a long value to its start, and its difference from the most similar other one.</summary>
+    private static string Excerpt(string value, IEnumerable<string?> others)
+    {
+        if (value.Length <= MaxValueLength
+            || others.OfType<string>().MaxBy(one => Shared(value, one) + Shared(value.Reverse(), one.Reverse()))
+                is not { } other)
+            return TextFormat.Truncate(value, MaxValueLength);
+        var same = Shared(value, other);
+        var end = value.Length - Shared(value[same..].Reverse(), other[same..].Reverse());
+        var start = same > 2 * Context ? same - Context : 0;
+        var length = Math.Max(end + Context - start, MaxValueLength);
+        return (start == 0 ? "" : $"{value[..Context]}…") + TextFormat.Truncate(value[start..], length);
+
+        static int Shared(IEnumerable<char> one, IEnumerable<char> two) =>
+            one.Zip(two).TakeWhile(pair => pair.First == pair.Second).Count();
+    }
 }

@@ -53,7 +53,7 @@ internal sealed class DeploymentOutput(Invocation cli, NamespacePlanDto plan)
         };
         var fields = change.Kind == StackChangeDto.BackupPolicy ? change.Fields : null;
         var id = change.Id is null ? "" : $" (id: {change.Id})";
-        return (fields ?? []).Select(field => $"    {SpecChanges.Line(field)}")
+        return SpecChanges.Lines(fields ?? []).Select(line => $"    {line}")
             .Prepend($"{verb} {change.Kind.Replace('-', ' ')} {change.Name}{id}");
     }
 }

@@ -49,8 +49,13 @@ internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeplo
 
         async Task<DesiredStackDto> DocumentAsync()
         {
-            var desired = namespaces.Zip(plans, (ns, one) =>
-                StackDocument.Of(one) with { Name = ns.Namespace, Create = ns.IsDefined, Quota = ns.Quota });
+            var desired = namespaces.Zip(plans, (ns, one) => StackDocument.Of(one) with
+            {
+                Name = ns.Namespace, Create = ns.IsDefined, Quota = ns.Quota,
+                // The readers of one namespace must not see the objects of another.
+                Source = Manifest.SourceOf(
+                    [.. manifests.Where(item => ManifestPlanner.NamespaceOf(item, targets.Current) == ns.Namespace)]),
+            });
             var whole = await targets.DocumentAsync([.. desired], ct);
             return whole with { Only = StackDocument.NamedServices(cli, plans), Commit = await commit };
         }

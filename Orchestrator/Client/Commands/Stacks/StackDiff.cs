@@ -59,8 +59,8 @@ internal static class StackDiff
         output.WriteLine($"{sign} {change.Kind.Replace('-', ' ')} {change.Name}{summary}");
         if (change.Resumes)
             output.WriteLine("    the paused update would resume");
-        foreach (var field in change.Fields ?? [])
-            output.WriteLine($"    {SpecChanges.Line(field)}");
+        foreach (var line in SpecChanges.Lines(change.Fields ?? []))
+            output.WriteLine($"    {line}");
         ServiceDefaults.Write(output, "    default ", change.Defaults);
         foreach (var warning in change.Warnings ?? [])
             output.WriteLine($"    warning: {warning}");

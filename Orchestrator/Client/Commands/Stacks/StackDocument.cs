@@ -60,6 +60,8 @@ internal static class StackDocument
                 new DesiredBackupPolicyDto { Spec = one.Policy, Location = $"{one.Location}" }),
         ],
         DisabledServices = [.. plan.DisabledServices],
+        Source = plan.Source,
+        Variables = plan.Variables,
     };
 
     /// <summary>The services that the command names after the stack, by their names in the files or in the cluster.

@@ -68,7 +68,7 @@ internal static class StackHistory
                 [$"+ {subject}: image {TextFormat.Image(image, false)}"],
             { Action: StackChangeDto.Create } => [$"+ {subject}"],
             { Action: StackChangeDto.Remove } => [$"- {subject}"],
-            { Fields: [_, ..] fields } => fields.Select(field => $"~ {subject}: {SpecChanges.Line(field)}"),
+            { Fields: [_, ..] fields } => SpecChanges.Lines(fields).Select(line => $"~ {subject}: {line}"),
             _ => [$"~ {subject}"],
         };
     }

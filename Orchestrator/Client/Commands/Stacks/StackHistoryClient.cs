@@ -12,6 +12,12 @@ internal static class StackHistoryClient
             ApiQuery.With(PathOf(stack, "/revisions"), ("showValues", showsValues ? "1" : null)),
             () => StackHistoryJson.Wire.IReadOnlyListStackRevisionDto, ct);
 
+    public static Task<StackSourceDto> GetStackSourceAsync(
+        this ApiClient api, string stack, bool showsValues, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With(PathOf(stack, "/source"), ("showValues", showsValues ? "1" : null)),
+            () => StackHistoryJson.Wire.StackSourceDto, ct);
+
     public static Task<DeploymentStatusDto> GetDeploymentAsync(
         this ApiClient api, string stack, ulong revision, CancellationToken ct) =>
         api.GetAsync(

@@ -13,11 +13,14 @@ internal static class ServiceVariables
             pair => pair.Key,
             pair => pair.Value.IsNull ? project.Inherit(service, pair.Key, pair.Value.Location) : pair.Value.Text);
         var values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var (name, value) in FromFiles(service, EnvFile, project, inline)
+        var incomplete = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (name, value) in FromFiles(service, EnvFile, project, inline, incomplete)
             .Where(pair => pair.Value is not null))
             values[name] = value;
         foreach (var (name, value) in inline)
             values[name] = value;
+        foreach (var (name, unset) in incomplete.Where(pair => !inline.ContainsKey(pair.Key)))
+            project.UnsetInFiles.Add(new() { Key = service.PathOf($"environment.{name}"), Name = unset });
         // A name without a value unsets the image's variable.
         return values.Count == 0 ? null
             : [.. values.Select(pair => pair.Value is null ? pair.Key : $"{pair.Key}={ValueOf(pair.Value)}")];
@@ -27,13 +30,15 @@ internal static class ServiceVariables
 
     /// <summary>Reads all files of the key. A later file overrides an earlier one, and may refer to it.</summary>
     /// <param name="inline">further variables that the files may refer to</param>
+    /// <param name="incomplete">see <see cref="EnvironmentFile.Incomplete"/></param>
     public static Dictionary<string, string?> FromFiles(
-        Section service, string key, ProjectSources project, Dictionary<string, string?>? inline = null)
+        Section service, string key, ProjectSources project, Dictionary<string, string?>? inline = null,
+        Dictionary<string, string>? incomplete = null)
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var item in service.Find(key) is { } files ? ShortForms.List(files).Items : [])
             if (SourceOf(item, service, key, project.IsCompose) is { } source)
-                Read(source, project.Sources, LookUp, values, service.Problems);
+                Read(source, project.Sources, LookUp, values, incomplete ?? [], service.Problems);
         return values;
 
         string? LookUp(string name) => project.Variables.Find(name) ?? inline?.GetValueOrDefault(name);
@@ -57,12 +62,15 @@ internal static class ServiceVariables
 
     private static void Read(
         Source source, SourceFiles files, Func<string, string?> lookUp, Dictionary<string, string?> values,
-        ProblemList problems)
+        Dictionary<string, string> incomplete, ProblemList problems)
     {
         var full = files.FullPath(source.Path, source.Location.Source.Folder);
         if (files.ReadText(full, source.Location, source.IsRequired) is not { } text)
             return;
-        var file = new EnvironmentFile(text, files.Describe(full), lookUp, values, problems) { IsRaw = source.IsRaw };
+        var file = new EnvironmentFile(text, files.Describe(full), lookUp, values, problems)
+        {
+            IsRaw = source.IsRaw, Incomplete = incomplete,
+        };
         file.Read();
         var rewritten = file.Rewritten;
         // Names only: the values are often passwords.

@@ -63,6 +63,9 @@ internal sealed record ProjectSources(SourceFiles Sources, ProjectVariables Vari
     /// <inheritdoc cref="ComposeInput.Stat"/>
     public Func<string, FileStat?> Stat { get; init; } = _ => null;
 
+    /// <summary>The unset variables that the files of <c>env_file</c> use.</summary>
+    public List<VariableUseDto> UnsetInFiles { get; } = [];
+
     public ProjectVariables VariablesAt(SourceLocation location) =>
         Sources.Variables.GetValueOrDefault(location.Source, Variables);
 

@@ -17,12 +17,16 @@ internal sealed partial class EnvironmentFile(
     private readonly string _text = source.ReplaceLineEndings("\n");
     private int _position;
     private int _line = 1;
+    private string? _unset; // in the current entry
 
     /// <summary>Everything after the separator is the value, including quotes.</summary>
     public bool IsRaw { get; init; }
 
     /// <summary>The variables whose values differ from their raw text.</summary>
     public List<(string Name, SourceLocation Location)> Rewritten { get; } = [];
+
+    /// <summary>The variables whose values lack that of an unset variable, each with the name of the latter.</summary>
+    public Dictionary<string, string> Incomplete { get; init; } = [];
 
     public void Read()
     {
@@ -56,7 +60,11 @@ internal sealed partial class EnvironmentFile(
         Skip(separator < 0 ? line.Length : separator + 1);
         try
         {
-            values[name] = separator < 0 ? lookUp(name) ?? values.GetValueOrDefault(name) : ReadValue(location);
+            _unset = null;
+            values[name] = separator < 0 ? ValueOf(name) : ReadValue(location);
+            Incomplete.Remove(name);
+            if ((values[name] is null ? name : _unset) is { } unset)
+                Incomplete[name] = unset;
             if (separator >= 0 && line[separator] == '=' && values[name] != line[(separator + 1)..])
                 Rewritten.Add((name, location));
         }
@@ -125,9 +133,20 @@ internal sealed partial class EnvironmentFile(
     [GeneratedRegex(@"\\[nrt$""\\]")]
     private static partial Regex EscapeSequence();
 
+    private string? ValueOf(string name)
+    {
+        if (lookUp(name) is null && values.GetValueOrDefault(name) is not null)
+            _unset ??= Incomplete.GetValueOrDefault(name);
+        return lookUp(name) ?? values.GetValueOrDefault(name);
+    }
+
     private string Expand(string text, SourceLocation location) => VariableText.Expand(
-        text, name => lookUp(name) ?? values.GetValueOrDefault(name),
-        name => problems.Warning(location, $"the variable {name} is not set, so an empty string is used"),
+        text, ValueOf,
+        name =>
+        {
+            _unset = name;
+            problems.Warning(location, $"the variable {name} is not set, so an empty string is used");
+        },
         // The warning omits the name, which may be part of a password.
         onKept: () => problems.Warning(location, "a $ that no known variable follows is kept, although Docker Compose "
             + "would remove it with the next word: put the value in single quotes"));

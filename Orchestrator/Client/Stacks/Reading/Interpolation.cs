@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Interpolates variables in all values of a file. Keys are not interpolated.</summary>
-internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList problems)
+internal sealed class Interpolation(ProjectVariables variables, ProblemList problems)
 {
     /// <summary>The keys that lead to the current value.</summary>
     private readonly List<string> _path = [];
@@ -42,15 +42,20 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
     {
         if (!text.Text.Contains('$', StringComparison.Ordinal))
             return text;
+        var used = new Dictionary<string, bool>(StringComparer.Ordinal);
         try
         {
-            var expanded = VariableText.Expand(text.Text, valueOf, name => problems.Warning(text.Location,
-                $"the variable {name} is not set, so an empty string is used. Set a default with ${{{name}:-text}}"));
+            var expanded = VariableText.Expand(text.Text, name => variables.Find(name, used), name =>
+            {
+                used[name] = false;
+                problems.Warning(text.Location, $"the variable {name} is not set, so an empty string is used. "
+                    + $"Set a default with ${{{name}:-text}}");
+            });
             _expandedLength += expanded.Length;
             if (_expandedLength > YamlReader.MaxSize)
                 throw problems.Fatal(
                     text.Location, $"after interpolation, the file is larger than {YamlReader.MaxSize / 1_000_000} MB");
-            return text with { Text = expanded, IsQuoted = true };
+            return text with { Text = expanded, IsQuoted = true, Written = text.Text, Variables = used };
         }
         catch (FormatException e)
         {

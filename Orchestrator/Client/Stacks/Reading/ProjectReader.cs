@@ -44,7 +44,7 @@ internal sealed class ProjectReader(
                 $"the file {(value.IsNull ? "is empty" : $"is {Excerpt.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
         MisplacedExtensions.CheckTopLevel(map, problems);
-        return variables.AreLiteral ? map : new Interpolation(variables.Find, problems).Apply(map);
+        return variables.AreLiteral ? map : new Interpolation(variables, problems).Apply(map);
     }
 
     private YamlMap? Include(YamlValue value, ComposeFile parent)

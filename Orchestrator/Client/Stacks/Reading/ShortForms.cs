@@ -9,8 +9,10 @@ internal static class ShortForms
         var sign = text.Text.IndexOf('=', StringComparison.Ordinal);
         return sign < 0
             ? new YamlEntry(text.Text, text.Location, YamlText.Null(text.Location))
-            : new YamlEntry(
-                text.Text[..sign], text.Location, new YamlText(text.Text[(sign + 1)..], true, text.Location));
+            : new YamlEntry(text.Text[..sign], text.Location, new YamlText(text.Text[(sign + 1)..], true, text.Location)
+            {
+                Written = text.Written?.Split('=', 2)[^1], Variables = text.Variables,
+            });
     });
 
     /// <summary><c>[a, b]</c> as <c>{a: null, b: null}</c>; null as <see cref="Pairs"/>.</summary>
@@ -33,7 +35,10 @@ internal static class ShortForms
             .. from entry in map.Entries
                where entry.Value.Tag != MergeTag.Reset
                from item in entry.Value is YamlList list ? list.Items : ImmutableArray.Create(entry.Value)
-               select item is YamlText text ? new YamlText($"{entry.Key}:{text.Text}", true, text.Location) : item,
+               select item is not YamlText text ? item : new YamlText($"{entry.Key}:{text.Text}", true, text.Location)
+               {
+                   Written = $"{entry.Key}:{text.Written ?? text.Text}", Variables = text.Variables,
+               },
         ],
         map.Location);
 

@@ -31,6 +31,12 @@ internal sealed record YamlText(string Text, bool IsQuoted, SourceLocation Locat
 
     public override bool IsNull => !IsQuoted && Text is "" or "~" or "null" or "Null" or "NULL";
 
+    /// <summary>The text before interpolation; null if it has no variables.</summary>
+    public string? Written { get; init; }
+
+    /// <summary>By name: true for a variable that supplied a value, false for an unset one without a default.</summary>
+    public IReadOnlyDictionary<string, bool>? Variables { get; init; }
+
     public static YamlText Null(SourceLocation location) => new("", false, location);
 }
 

@@ -64,6 +64,9 @@ public sealed record StackRevision : StoreObject, INamespaced
     /// <see cref="UnappliedKeys"/>, so they may gain no others. Ordered.</summary>
     [Key(21)] public ImmutableArray<string> CheckedServices { get; init; } = [];
 
+    /// <summary>For a rollback, that of its target. Null if unknown.</summary>
+    [Key(22)] public StackSource? Source { get; init; }
+
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
     public override string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";

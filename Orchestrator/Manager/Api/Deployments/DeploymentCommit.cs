@@ -77,7 +77,8 @@ internal sealed class DeploymentCommit
                 Services = [.. services[ns]], Removals = [.. removals[ns]],
             };
             if (RecordsRevisionIn(ns))
-                await RecordAsync(ns, revision with { Deployment = deployment }, oneShots, ct);
+                await RecordAsync(
+                    ns, revision with { Deployment = deployment, Source = desired.SourceIn(ns) }, oneShots, ct);
         }
         return await _manager.TryProposeAsync(DryRun.Writes, ct);
     }

@@ -12,6 +12,8 @@ internal interface IStackWrites
     /// <summary>The fields that the new revisions of all namespaces share.</summary>
     StackRevision Revision { get; }
 
+    StackSource? SourceIn(string ns) => Revision.Source;
+
     /// <summary>The namespaces that get a revision; the default one is the empty string.</summary>
     IEnumerable<string> StackNamespaces { get; }
 

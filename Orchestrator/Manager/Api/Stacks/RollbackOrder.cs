@@ -50,7 +50,7 @@ internal sealed class RollbackOrder : IStackWrites
 
     public StackRevision Revision => DeploymentMapper
         .WithUploads(new() { Stack = _target.Stack, RollbackTo = _target.Number }, _plan.UploadServices())
-        .WithOrigin(_manager, ClientLogin, _target.Commit);
+        .WithOrigin(_manager, ClientLogin, _target.Commit) with { Source = _target.Source };
 
     public IEnumerable<string> StackNamespaces => [_manager.Namespace];
 

@@ -22,6 +22,7 @@ internal sealed class StackEndpoints(ApiContext context)
         routes.MapGet($"{Path}/revisions", ListAsync).Requires(Verb.Read, "service");
         routes.MapDelete($"{Path}/revisions", RemoveAsync).Requires(Verb.Delete, "service");
         routes.MapGet($"{Path}/deployment", ShowDeploymentAsync).Requires(Verb.Read, "service");
+        routes.MapGet($"{Path}/source", ShowSourceAsync).Requires(Verb.Read, "service");
         routes.MapGet($"{Path}/images", ListImagesAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Path}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
         routes.MapPost($"{Path}/begin", http => BeginOrFinishRevisionAsync(http, begins: true))
@@ -41,6 +42,19 @@ internal sealed class StackEndpoints(ApiContext context)
         return Respond.JsonAsync(
             http, StackRevisionMapper.ToDto(state, HistoryOf(state, stack), VariableValues.AreRequested(http)),
             StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
+    }
+
+    private Task ShowSourceAsync(HttpContext http)
+    {
+        var (manager, stack) = ResolveStack(http);
+        var source = HistoryOf(WithSyncedHistory(manager, stack), stack).Newest!.Source ?? throw ApiException.Missing(
+            $"stack {stack} has no stored files: swarmnet stack deploy stores them, once all managers are upgraded");
+        var dto = new StackSourceDto
+        {
+            Files = source.Files, Only = Wire.OrNull(source.Only), IsOutdated = source.IsOutdated,
+            Text = VariableValues.AreRequested(http) ? source.Text : source.Redacted,
+        };
+        return Respond.JsonAsync(http, dto, StackHistoryJson.Wire.StackSourceDto);
     }
 
     private Task ShowDeploymentAsync(HttpContext http)

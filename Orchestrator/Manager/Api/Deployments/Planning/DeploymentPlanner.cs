@@ -62,6 +62,7 @@ internal sealed class DeploymentPlanner(
     /// <summary>Completes the desired specs with the facts of the cluster, and refuses what would lose data.</summary>
     private async Task CompareAsync(StackChanges changes, CancellationToken ct)
     {
+        new UnsetVariables(changes).Check();
         IgnoredHostAccessKeys.Omit(changes);
         await StackConflicts.CheckAsync(api, changes, ct);
         BackupConflicts.Check(changes);

@@ -63,6 +63,8 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
         {
             if (ns.Name is { } name && !Namespaces.IsValid(name))
                 throw ApiException.Bad($"Namespaces: a namespace's name has {Namespaces.Rule}");
+            if (Math.Max(ns.Source?.Text?.Length ?? 0, ns.Source?.Redacted?.Length ?? 0) > StackSourceDto.MaxLength)
+                throw ApiException.Bad($"Source: a text has at most {StackSourceDto.MaxLength} characters");
             if (ns.Services.CountBy(service => service.Spec.Name!).FirstOrDefault(pair => pair.Value > 1).Key
                 is { } twice)
                 throw ApiException.Bad($"Services: {twice} is listed twice");

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Stacks;
 
@@ -40,9 +41,9 @@ internal sealed class PlannedStack : IStackWrites
         };
         // A service can be compared only if the objects that it uses exist. The caller learns nothing from their
         // creation.
-        _batch = new(
-            api, manager, deployment, ct,
-            request => onlyCompares && IsPrerequisite(request) ? Caller.Local : manager.Caller);
+        var trusted = _writes.FindAll(write => write.IsAuthorized || (onlyCompares && IsPrerequisite(write.Request)));
+        _batch = new(api, manager, deployment, ct, request =>
+            trusted.Exists(write => ReferenceEquals(write.Request, request)) ? Caller.Local : manager.Caller);
 
         static bool IsPrerequisite(DeploymentRequestDto request) =>
             request.Action is "create namespace" or "create network" or "create secret" or "create config";
@@ -53,6 +54,17 @@ internal sealed class PlannedStack : IStackWrites
     public StackRevision Revision => _batch.Revision;
 
     public IEnumerable<string> StackNamespaces => _batch.StackNamespaces;
+
+    public StackSource? SourceIn(string ns) =>
+        _namespaces.Find(one => one.Changes.Manager.Namespace == ns).Changes is { Desired.Source: { } source } changes
+        && changes.State.AllowsNewFields()
+            ? new()
+            {
+                Files = [.. source.Files], Text = source.Text, Redacted = source.Redacted,
+                Only = changes.Document.Only is null ? [] : [.. changes.Services.Select(service => service.Name)],
+                Variables = new UnsetVariables(changes).ToStore(),
+            }
+            : null;
 
     public ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections) =>
         _batch.AwaitedServices(rejections);

@@ -14,6 +14,10 @@ internal sealed class PlannedWrite(DeploymentRequestDto request)
     /// <summary>Null unless the request creates or updates a desired service.</summary>
     public ServiceChange? Service { get; set; }
 
+    /// <summary>The planner has limited the request to what the caller may do, so its route's permission is waived.
+    /// </summary>
+    public bool IsAuthorized { get; set; }
+
     /// <summary>Selects the errors that do not fail the deployment; null if all do.</summary>
     public Func<ApiException, bool>? Tolerates { get; set; }
 

@@ -32,10 +32,9 @@ internal sealed class StackWrites
         // Tasks resolve these DNS names as soon as they start.
         AddServiceNames(areNew: false);
         AddServices();
-        if (changes.Document.PathTable is { } table)
-            // A role that may only create services can still deploy, and leaves the table as it is.
+        if (PathTableChange.Of(changes) is { } table)
             Add("record paths", changes.Stack, Json(table, PathJson.Wire.PathTableDto), "project paths")
-                .Tolerates = IsForbidden;
+                .IsAuthorized = true;
         // The validation of a policy depends on the secrets and services.
         int[] validated = [.. Enumerable.Range(start, all.Count - start).Where(index => all[index].Service is not null
             || all[index].Request.Action is "create secret" or "rotate secret")];
