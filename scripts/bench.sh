@@ -12,8 +12,8 @@
 # api: also compares creates by a user with those on the socket of the last release (scripts/testing/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
 #
-# stack: deploys 300 services with managed builds of this version and of the last release. With
-# SWARMNET_BENCH_BASELINE, it compares the native binary with that one.
+# stack: deploys 300 services, and small stacks over a round trip of 100 ms, with managed builds of this version and of
+# the last release. With SWARMNET_BENCH_BASELINE, it compares the native binary with that one.
 #
 # growth: the cost of a deployment beside 3,000 services, and of the 1,000th deployment of a stack.
 #

@@ -16,10 +16,7 @@ internal sealed class StackDeployBenchmark
     [TestCase("compose"), TestCase("manifests")]
     public async Task Deployments_beside_the_released_version(string format)
     {
-        // The cached release is a managed build, which would lose against a native one.
-        var (baseline, program) = Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { } given
-            ? (given, Programs.Swarmnet)
-            : (ReleasedVersion.Require(ReleasedVersion.Previous), Path.Combine(AppContext.BaseDirectory, "swarmnet"));
+        var (baseline, program) = Binaries();
         Func<int, string> file = format == "compose" ? Compose : Manifests;
         List<List<double>> released = [], current = [];
         for (var round = 0; round < Rounds; round++)
@@ -32,6 +29,42 @@ internal sealed class StackDeployBenchmark
             Figures.Report($"stack.{format}_{step.Name}_s", Figures.Median(current.Select(times => times[index])), "s");
             Figures.Report($"stack.{format}_{step.Name}_baseline_s", Figures.Median(released.Select(times => times[index])), "s");
         }
+    }
+
+    /// <summary>The command waits for its outcome. The services have no replicas, so no engine is needed.</summary>
+    [TestCase(1), TestCase(10)]
+    public async Task An_unchanged_deployment_from_a_distant_client(int services)
+    {
+        var (baseline, program) = Binaries();
+        var (released, current) = (await MeasureDistantAsync(baseline, services), await MeasureDistantAsync(program, services));
+        Figures.Report($"stack.distant_{services}_unchanged_s", current, "s");
+        Figures.Report($"stack.distant_{services}_unchanged_baseline_s", released, "s");
+        Figures.Report($"stack.distant_{services}_unchanged_to_baseline", current / released, "ratio");
+    }
+
+    /// <summary>The cached release is a managed build, which would lose against a native one.</summary>
+    private static (string Baseline, string Program) Binaries() =>
+        Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { } given
+            ? (given, Programs.Swarmnet)
+            : (ReleasedVersion.Require(ReleasedVersion.Previous), Path.Combine(AppContext.BaseDirectory, "swarmnet"));
+
+    /// <returns>the median, in seconds</returns>
+    private static async Task<double> MeasureDistantAsync(string program, int services)
+    {
+        await using var daemon = await DaemonProcess.StartAsync(new DaemonSetup { Program = program });
+        await daemon.InitAsync();
+        var (path, socket) = (Path.Combine(daemon.Scratch, "compose.yaml"), Path.Combine(daemon.Scratch, "distant.sock"));
+        await using var distant = new DistantSocket(socket, daemon.Socket, roundTrip: TimeSpan.FromMilliseconds(100));
+        await File.WriteAllTextAsync(path, "secrets: { key: { file: compose.yaml } }\nservices:\n" + string.Concat(
+            Enumerable.Range(0, services).Select(index => $"  s{index}: {{ image: app, secrets: [key], deploy: {{ replicas: 0 }} }}\n")));
+        var times = new List<double>();
+        for (var round = 0; round <= Rounds; round++)
+        {
+            var result = await Programs.RunAsync(program, "-H", $"unix://{socket}", "stack", "deploy", "-c", path, "bench");
+            result.Succeeded();
+            times.Add(result.Took.TotalSeconds);
+        }
+        return Figures.Median(times.Skip(1));
     }
 
     /// <returns>the seconds of each step</returns>

@@ -1,0 +1,77 @@
+using System.Net.Sockets;
+using System.Threading.Channels;
+
+namespace Orchestrator.Tests.Benchmarks.Stacks;
+
+/// <summary>Relays a Unix socket, and delays the data of each direction by half the round-trip time.</summary>
+internal sealed class DistantSocket : IAsyncDisposable
+{
+    private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TimeSpan _delay;
+    private readonly Task _accepting;
+
+    public DistantSocket(string path, string server, TimeSpan roundTrip)
+    {
+        _delay = roundTrip / 2;
+        _listener.Bind(new UnixDomainSocketEndPoint(path));
+        _listener.Listen();
+        _accepting = AcceptAsync(server);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _listener.Dispose();
+        _stop.Dispose();
+    }
+
+    private async Task AcceptAsync(string server)
+    {
+        List<Task> relays = [];
+        try
+        {
+            while (true)
+                relays.Add(RelayAsync(await _listener.AcceptAsync(_stop.Token), server));
+        }
+        finally
+        {
+            await Task.WhenAll(relays).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task RelayAsync(Socket client, string server)
+    {
+        using (client)
+        {
+            using var upstream = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            await upstream.ConnectAsync(new UnixDomainSocketEndPoint(server), _stop.Token);
+            await Task.WhenAny(CopyAsync(client, upstream), CopyAsync(upstream, client));
+        }
+    }
+
+    /// <summary>Keeps reading while earlier data waits, so that the delay does not limit the bandwidth.</summary>
+    private async Task CopyAsync(Socket from, Socket to)
+    {
+        var inFlight = Channel.CreateUnbounded<(Task Arrival, ReadOnlyMemory<byte> Data)>();
+        await Task.WhenAll(ReadAsync(), WriteAsync());
+
+        async Task ReadAsync()
+        {
+            var buffer = new byte[64 * 1024];
+            while (await from.ReceiveAsync(buffer, _stop.Token) is > 0 and var count)
+                inFlight.Writer.TryWrite((Task.Delay(_delay, TimeProvider.System, _stop.Token), buffer[..count]));
+            inFlight.Writer.Complete();
+        }
+
+        async Task WriteAsync()
+        {
+            await foreach (var (arrival, data) in inFlight.Reader.ReadAllAsync(_stop.Token))
+            {
+                await arrival;
+                await to.SendAsync(data, _stop.Token);
+            }
+        }
+    }
+}
