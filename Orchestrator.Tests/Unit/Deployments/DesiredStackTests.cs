@@ -40,6 +40,22 @@ public sealed class DesiredStackTests
     }
 
     [Test]
+    public async Task An_unchanged_stack_that_is_ready_needs_one_request_to_confirm_it()
+    {
+        var file = Compose("web: deploy: { replicas: 0 }");
+        await _rig.OkAsync(Deploy, file);
+        await _rig.Host.CompleteDeploymentsAsync();
+        List<string> requests = [];
+        _rig.Intercept = (request, send) =>
+        {
+            requests.Add(request.RequestUri!.Segments[^1]);
+            return send();
+        };
+        await _rig.OkAsync("stack deploy --resolve-image never -c - shop", file);
+        Assert.That(requests, Is.EqualTo((string[])["deploy", "deployment"]));
+    }
+
+    [Test]
     public async Task Single_services_change_with_their_one_shots_and_prune_nothing([Values("worker", "shop_worker")] string name)
     {
         await _rig.OkAsync(Deploy, Shop(1, "old:"));

@@ -58,6 +58,12 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         {
             // Read the status first, so that the services read afterwards explain its outcome.
             _leaderStatus = Revision is { } number ? await ReadStatusAsync(number, token) : null;
+            if (IsDeployment && _last.Count == 0 && _leaderStatus is { State: DeploymentStatusDto.Succeeded } done
+                && unchanged.IsSupersetOf(readers.Keys)) // there is no progress to show
+            {
+                cli.Warn(done.Warnings);
+                return true;
+            }
             var observed = (await observer.ReadAllAsync(StackNames.Filter(stack), token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             var removedName = readers.Keys.FirstOrDefault(name => !observed.ContainsKey(name));

@@ -79,12 +79,15 @@ internal static class ServiceUrls
     {
         try
         {
-            if (!cli.IsOn("--detach"))
+            var routes = await cli.Api.ListRoutesAsync(service, diagnose: true, ct);
+            if (!cli.IsOn("--detach") && routes.Any(item => item.Status == RouteDto.PortUnknown))
+            {
                 await new Poller(cli.Context.Clock, PollInterval) { Limit = PollLimit }.UntilAsync(async () =>
                     (await cli.Api.ListRoutesAsync(service, diagnose: false, ct))
                         .All(item => item.Status != RouteDto.PortUnknown), ct);
+                routes = await cli.Api.ListRoutesAsync(service, diagnose: true, ct);
+            }
             var names = GatewayOptions.Domains.Read(spec.Labels).Select(GatewayOptions.NameOf).ToList();
-            var routes = await cli.Api.ListRoutesAsync(service, diagnose: true, ct);
             return [.. routes.OrderBy(route => names.IndexOf(route.Host + route.Path.TrimEnd('/')))];
         }
         catch (CliException)
