@@ -97,7 +97,7 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
         // No URL has an empty name. For a backup policy, it would select the cluster's own.
         if (Name.Length == 0 && Route.Line.Contains("{name}", StringComparison.Ordinal))
             throw ApiException.Bad($"Name is required to {request.Action}");
-        if (batch.ShowValues && request.Action == DeploymentRoutes.UpdateService)
+        if (batch.ShowValues && request.Action is DeploymentRoutes.UpdateService or DeploymentRoutes.CompareService)
             VariableValues.RequireVisible(caller);
         if (WritesService || Route.Permission.Verb == Verb.Plan)
             _service ??= RequestBody.ParseEmbedded(request.Body, WireJson.Default.ServiceSpecDto);
