@@ -177,6 +177,7 @@ internal sealed class PluginReviewTests : RouteFixture
         foreach (var image in (string[])["app", "app:2"])
         {
             _plugins.Requests.Clear();
+            await Stack(image).RunAsync("diff --resolve-image never shop");
             var outcome = await Stack(image).RunAsync(Deploy);
             Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
             var specs = _plugins.Requests.ToLookup(one => (bool)one["dryRun"]!, one => $"{one["spec"]} {one["oldSpec"]}");

@@ -15,12 +15,6 @@ internal static class RouteClient
     public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>
         api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
 
-    /// <summary>The default ports if the caller may not read the settings.</summary>
-    public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation cli, CancellationToken ct) =>
-        await OptionalCall.TryAsync(
-            () => cli.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct),
-            e => e.Status == 403) ?? new GatewayPortsDto();
-
     public static Task UpdateGatewayAsync(this ApiClient api, GatewaySettingsDto settings, CancellationToken ct) =>
         api.PostAsync($"{Settings}/update", ApiBody.Of(settings, RouteJson.Wire.GatewaySettingsDto), ct);
 }

@@ -14,10 +14,4 @@ internal static class ImageClient
     public static Task<DistributionDto> ResolveImageAsync(
         this ApiClient api, string image, string? registryAuth, CancellationToken ct) =>
         api.GetAsync($"/distribution/{image}/json", registryAuth, () => WireJson.Default.DistributionDto, ct);
-
-    public static Task<ImageVolumesDto> GetImageVolumesAsync(
-        this ApiClient api, string image, string? registryAuth, CancellationToken ct) =>
-        api.GetAsync(
-            ApiQuery.With("/swarmnet/v1/images/volumes", ("name", image)), registryAuth,
-            () => ClusterImageJson.Wire.ImageVolumesDto, ct);
 }

@@ -17,10 +17,10 @@ internal static class PlacementClient
         api.GetAsync(Explain + ApiQuery.Path("nodes", name), () => WireJson.Default.NodeExplanationDto, ct);
 
     public static Task<PlacementPlanDto> PlanPlacementAsync(
-        this ApiClient api, ServiceSpecDto spec, CancellationToken ct, bool skipsAdmission = false) =>
+        this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With($"{Explain}/services", ("skipAdmission", skipsAdmission ? "1" : null)),
-            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto, ct);
+            $"{Explain}/services", ApiBody.Of(spec, WireJson.Default.ServiceSpecDto),
+            WireJson.Default.PlacementPlanDto, ct);
 
     public static Task<RebalanceDto> RebalanceAsync(
         this ApiClient api, RebalanceRequestDto request, CancellationToken ct) =>

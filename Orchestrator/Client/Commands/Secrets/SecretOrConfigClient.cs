@@ -38,13 +38,11 @@ internal static class SecretOrConfigClient
         this ApiClient api, ArgumentKind kind, string name, CancellationToken ct) =>
         api.GetAsync(PathOf(kind, name, "/versions"), () => WireJson.Default.IReadOnlyListFileVersionDto, ct);
 
-    /// <param name="deferred">comma-separated names of services that keep their version</param>
     public static Task<TaskFileCreateResponseDto> CreateFileVersionAsync(
-        this ApiClient api, ArgumentKind kind, string name, TaskFileSpecDto spec, string? deferred,
-        CancellationToken ct) =>
+        this ApiClient api, ArgumentKind kind, string name, TaskFileSpecDto spec, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With(PathOf(kind, name, "/versions"), ("deferred", deferred)),
-            ApiBody.Of(spec, WireJson.Default.TaskFileSpecDto), WireJson.Default.TaskFileCreateResponseDto, ct);
+            PathOf(kind, name, "/versions"), ApiBody.Of(spec, WireJson.Default.TaskFileSpecDto),
+            WireJson.Default.TaskFileCreateResponseDto, ct);
 
     /// <param name="version">null: the previous version</param>
     public static Task<TaskFileCreateResponseDto> RollBackFileAsync(

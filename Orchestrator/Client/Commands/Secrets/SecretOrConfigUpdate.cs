@@ -66,7 +66,7 @@ internal static class SecretOrConfigUpdate
             throw new CliException(
                 ExitCode.Failed, $"secret {cli.Arguments[0]} has no driver", null, "Name a file with the new data.");
         await AddVersionAsync(
-            cli, kind, name => cli.Api.CreateFileVersionAsync(kind, name, request, deferred: null, ct), ct);
+            cli, kind, name => cli.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
     }
 
     private static Task RollBackAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)

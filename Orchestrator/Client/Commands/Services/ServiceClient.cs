@@ -7,8 +7,6 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>API calls for services. A write fails if the service has changed since it was read.</summary>
 internal static class ServiceClient
 {
-    public const string MayFinishParameter = "mayFinish";
-
     private const string Extensions = "swarmnet/v1/services";
 
     public static ArgumentKind Kind { get; } = new("service", async (api, ct) =>
@@ -43,10 +41,9 @@ internal static class ServiceClient
             () => WireJson.Default.ServiceDto, ct);
 
     public static Task<ServiceCreateResponseDto> CreateServiceAsync(
-        this ApiClient api, ServiceSpecDto spec, string? registryAuth, CancellationToken ct, bool mayFinish = false) =>
+        this ApiClient api, ServiceSpecDto spec, string? registryAuth, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With("/services/create", (MayFinishParameter, mayFinish ? "true" : null)),
-            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto) with { RegistryAuth = registryAuth },
+            "/services/create", ApiBody.Of(spec, WireJson.Default.ServiceSpecDto) with { RegistryAuth = registryAuth },
             WireJson.Default.ServiceCreateResponseDto, ct);
 
     /// <param name="registryAuth">null keeps the stored credentials</param>
@@ -61,19 +58,10 @@ internal static class ServiceClient
 
     /// <summary>Reports what an update to the given spec would change.</summary>
     public static Task<ServiceChangeDto> CompareServiceAsync(
-        this ApiClient api, ServiceDto service, bool skipsAdmission, CancellationToken ct, bool showsValues = false) =>
+        this ApiClient api, ServiceDto service, bool showsValues, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With(
-                ApiQuery.Path(Extensions, service.Id, "/changes"), ("skipAdmission", skipsAdmission ? "1" : null),
-                ("showValues", showsValues ? "1" : null)),
+            ApiQuery.With(ApiQuery.Path(Extensions, service.Id, "/changes"), ("showValues", showsValues ? "1" : null)),
             ApiBody.Of(service.Spec, WireJson.Default.ServiceSpecDto), WireJson.Default.ServiceChangeDto, ct);
-
-    /// <summary>Runs the admission plugins on a spec whose networks, secrets and configs need not exist.</summary>
-    public static Task<AdmissionReviewDto> ReviewServiceAsync(
-        this ApiClient api, ServiceSpecDto spec, string? newNamespace, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With("/swarmnet/v1/admission/review", ("newNamespace", newNamespace)),
-            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), ExtensionJson.Wire.AdmissionReviewDto, ct);
 
     public static Task PromoteUpdateAsync(this ApiClient api, ServiceDto service, CancellationToken ct) =>
         api.PostAsync(ActionPath(service, "/promote"), body: null, ct);

@@ -10,14 +10,14 @@ internal static class ServiceUpdateCalls
         cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), reply => reply.Warnings);
 
     public static async Task<string> CreateAsync(
-        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct, bool mayFinish = false) =>
+        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct) =>
         (await SendAsync(
-            cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct, mayFinish), reply => reply.Warnings)).Id;
+            cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), reply => reply.Warnings)).Id;
 
     public static Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
         SendAsync(
             cli, service.Spec,
-            () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct, cli.IsOn(SpecChanges.ShowValues)),
+            () => cli.Api.CompareServiceAsync(service, cli.IsOn(SpecChanges.ShowValues), ct),
             plan => plan.Warnings);
 
     /// <summary>A dry run of the placement of a new service's tasks.</summary>

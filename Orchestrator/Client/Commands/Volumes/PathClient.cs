@@ -7,21 +7,10 @@ internal static class PathClient
 {
     private const string Collection = "/swarmnet/v1/paths";
 
-    /// <param name="stack">the stack whose path table is included; null for none</param>
-    public static Task<BoundPathsDto> ListPathsAsync(this ApiClient api, string? stack, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.With(Collection, ("stack", stack)), () => PathJson.Wire.BoundPathsDto, ct);
-
-    public static Task RecordPathsAsync(this ApiClient api, string stack, PathTableDto table, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.Path("swarmnet/v1/stacks", stack, "/paths"), ApiBody.Of(table, PathJson.Wire.PathTableDto), ct);
-
-    /// <returns>null if the manager lacks the route</returns>
-    public static Task<UploadVerdictDto?> CheckUploadAsync(
-        this ApiClient api, UploadCheckDto upload, CancellationToken ct) => OptionalCall.TryAsync(
-        () => api.PostAsync(
-            $"{Collection}/check-upload", ApiBody.Of(upload, PathJson.Wire.UploadCheckDto),
-            PathJson.Wire.UploadVerdictDto, ct),
-        DockerMessages.IsUnknownRoute);
+    public static Task<UploadVerdictDto> CheckUploadAsync(
+        this ApiClient api, UploadCheckDto upload, CancellationToken ct) => api.PostAsync(
+        $"{Collection}/check-upload", ApiBody.Of(upload, PathJson.Wire.UploadCheckDto), PathJson.Wire.UploadVerdictDto,
+        ct);
 
     /// <returns>an empty result if the caller may not mount the paths</returns>
     public static async Task<PathNodesDto> FindPathsAsync(

@@ -22,12 +22,6 @@ internal static class VolumeClient
         this ApiClient api, string name, CancellationToken ct) =>
         api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
 
-    /// <summary>Queries the engines. False also if the caller may not do that.</summary>
-    public static async Task<bool> HasEngineVolumeAsync(this ApiClient api, string name, CancellationToken ct) =>
-        await OptionalCall.TryAsync(
-            () => api.GetAsync(ApiQuery.Path("volumes", name), () => VolumeJson.Wire.ClusterVolumeDto, ct),
-            e => e.Status is not (null or 503)) is not null;
-
     public static Task ResetVolumeAsync(
         this ApiClient api, string name, string? node, string? copy, CancellationToken ct) =>
         api.PostAsync(
