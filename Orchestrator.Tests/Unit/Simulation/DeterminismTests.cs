@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "499976f187e267dfa1706a5df68e031843a1d42bfe4794cd80c2c439bd9e662f";
+    private const string Fingerprint = "a45513007a31372ef7d9083ca19f1a74b14c603c5a65c1e0e64918168a561e16";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -173,16 +173,6 @@ public sealed class ComposeVolumeTests
         Assert.That(await DeployAsync(service), Does.Not.Contain("Warning"));
     }
 
-    [Test]
-    public async Task Changed_labels_of_a_volume_and_of_a_network_get_a_warning()
-    {
-        const string Service = "services: {app: {image: app, volumes: ['data:/data'] } }";
-        await _commands.SucceedAsync(Deploy, $"{Service}\nvolumes: {{data: {{labels: [a=1] }} }}\nnetworks: {{default: {{labels: [a=1] }} }}");
-        Assert.That(
-            await _commands.SucceedAsync(Deploy, $"{Service}\nvolumes: {{data: {{labels: [a=2] }} }}\nnetworks: {{default: {{labels: [a=2] }} }}"),
-            Does.Contain("volume shop_data keeps its labels").And.Contain("labels: network shop_default already exists"));
-    }
-
     private async Task<string> DeployAsync(string service, string key = Key)
     {
         var outcome = await RunAsync(service, key);

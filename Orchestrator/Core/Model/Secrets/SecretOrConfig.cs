@@ -26,6 +26,13 @@ public abstract record SecretOrConfig : StoreObject, INamespaced
     /// <summary>The plugin that provides a secret's value to each task. <see cref="Data"/> is then empty.</summary>
     [Key(9)] public DriverConfig? Driver { get; init; }
 
+    /// <summary>Identifies the content that the stack's files last had; empty if it is this version's. It would let a
+    /// reader test guesses, so it appears in no API response.</summary>
+    [Key(10)] public string DeployedDigest { get; init; } = "";
+
+    /// <summary>A command gave a stack's object this content.</summary>
+    [Key(11)] public bool IsManual { get; init; }
+
     public override string Key => Id.Value;
 
     public override string? UniqueName => IsReplaced ? null : Namespaces.Qualify(Namespace, Name);

@@ -57,6 +57,9 @@ public sealed record Service : StoreObject, INamespaced
     /// <summary>Only with <see cref="ServiceSpec.MayFinish"/>: a run has shown that it is no step.</summary>
     [Key(18)] public bool IsServer { get; init; }
 
+    /// <summary>Null while the access rules are those that the stack's files last had. Not part of the API.</summary>
+    [Key(19)] public RuleBaseline? RuleBaseline { get; init; }
+
     public override string Key => Id.Value;
 
     /// <inheritdoc cref="OneShotStatus.IsHeld"/>
@@ -65,6 +68,17 @@ public sealed record Service : StoreObject, INamespaced
     public string Namespace => Spec.Namespace;
 
     public override string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
+}
+
+/// <summary>The labels with a service's domains and access rules, without the changes of commands.</summary>
+[MessagePackObject]
+public sealed record RuleBaseline
+{
+    /// <summary>As the files of the last deployment had them.</summary>
+    [Key(0)] public ImmutableSortedDictionary<string, string> Files { get; init; } = StringMap.Empty;
+
+    /// <summary>Differs from <see cref="Files"/> after a rollback.</summary>
+    [Key(1)] public ImmutableSortedDictionary<string, string> Applied { get; init; } = StringMap.Empty;
 }
 
 /// <summary>One version of a service's spec, stored once and referenced by tasks and history.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Orchestrator.Control.Secrets;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Audit;
@@ -116,18 +117,30 @@ internal static class DeploymentRoutes
                     call.Manager, kind, call.Name, kind.Find(call.Manager.State, call.Name).Meta.Version,
                     call.Body(body), call.Token)),
             [$"rotate {kind.Name}"] = new($"POST {path}/{{name}}/versions", new(Verb.Update, kind.Name), call =>
-                FileVersionWrites.AddAsync(
-                    call.Manager, kind, call.Name, call.Body(body), call.Argument("deferred"), call.Token)),
+                RotateAsync(call, kind)),
             [$"remove {kind.Name}"] = new($"DELETE {path}/{{name}}", new(Verb.Delete, kind.Name), call =>
                 SecretOrConfigWrites.RemoveAsync(call.Manager, kind, call.Name, call.Flag("retain"), call.Token)),
         };
     }
 
+    private static async Task RotateAsync(StagedCall call, FileKind kind)
+    {
+        var (sent, old) = (call.Body(WireJson.Default.TaskFileSpecDto), kind.Find(call.Manager.State, call.Name));
+        var (_, isNew) = await FileVersionWrites.AddAsync(
+            call.Manager, kind, call.Name, sent, call.Argument("deferred"), call.Token, RotationSource.Deployment);
+        var desired = SecretOrConfigMapper.ToNextVersion(kind, old, sent);
+        call.Result.Skipped = !isNew && desired.Labels.SequenceEqual(old.Labels);
+        if (ManualRotations.Keeps(old, desired))
+            call.Warn([ManualRotations.Describe(call.Manager.State, old, desired)]);
+    }
+
     private static async Task CreateNetworkAsync(StagedCall call)
     {
-        var created = await NetworkCreation.StageAsync(
-            call.Api, call.Manager, call.Body(WireJson.Default.NetworkCreateDto), call.Token);
-        call.Warn(created.Warning is [_, ..] warning ? [warning] : null);
+        var sent = call.Body(WireJson.Default.NetworkCreateDto);
+        if (call.Flag(StackNetworkWrites.UpdateFlag))
+            await StackNetworkWrites.UpdateAsync(call.Manager, sent, call.Token);
+        else if (await NetworkCreation.StageAsync(call.Api, call.Manager, sent, call.Token) is { Warning: not "" } made)
+            call.Warn([made.Warning]);
     }
 
     private static async Task UpdateServiceNameAsync(StagedCall call)

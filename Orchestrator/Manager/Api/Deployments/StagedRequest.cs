@@ -1,4 +1,6 @@
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
@@ -73,6 +75,8 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
                 after, old, next, warnings: null, batch.ShowValues && VariableValues.AreVisible(caller, Namespace));
             if (_result.Skipped) // "up to date" must not hide that a port is still closed
                 _result.Warnings = Wire.OrNull([.. FirewallAdvice.Warnings(after.In(Namespace), next.Id)]);
+            if (ManualRules.Describe(next) is { } kept)
+                _result.Warnings = [.. _result.Warnings ?? [], kept];
         }
         // The removal may have run before the updates that drop the references to its service.
         if (request.Action == DeploymentRoutes.RemoveService && _result.Warnings is [_, ..]
@@ -104,8 +108,15 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
         var call = new StagedCall(manager, request, ct) { Api = api, WrittenService = _service };
         // A client would not send an unchanged service, so its update needs no authorization or review.
         if (request.Action == DeploymentRoutes.UpdateService
-            && DeploymentRoutes.Compare(call).Changes.Count == 0 && !request.Force)
+            && call.Services.Compare(Name, call.ServiceBody(), call.Flag("deploy")) is var comparison
+            && comparison.ToDto(warnings: null).Changes.Count == 0 && !request.Force)
+        {
+            // The files may have taken over the access rules that a command has set.
+            var (old, next) = (comparison.Old, comparison.Old with { RuleBaseline = comparison.Next.RuleBaseline });
+            if (old.RuleBaseline is not null && !Canonical.Same(old, next) && Route.DenialOf(caller) is null)
+                await manager.CommitAsync(_ => [Change.Update(next)], ct);
             return new() { Skipped = true };
+        }
         if (request.Action == DeploymentRoutes.CreateService && batch.Placement)
         {
             Require(DeploymentRoutes.Find(DeploymentRoutes.PlaceService));

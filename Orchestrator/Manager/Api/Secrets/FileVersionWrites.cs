@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
@@ -18,20 +17,20 @@ internal static class FileVersionWrites
     /// <param name="deferred">the services to skip, separated by commas</param>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
         ManagerContext manager, FileKind kind, string name, TaskFileSpecDto sent, string deferred,
-        CancellationToken ct) => AddAsync(manager, kind, name, old =>
+        CancellationToken ct, RotationSource source = RotationSource.Command) => AddAsync(manager, kind, name, old =>
         {
             var next = SecretOrConfigMapper.ToNextVersion(kind, old, sent);
             TextChecks.RequireEffective(IneffectiveLabels.OfFile(kind.Name, next.Labels, old.Labels));
             return next;
-        }, deferred.Split(','), ct);
+        }, deferred.Split(','), ct, source);
 
     /// <param name="next">builds the desired version from the current one</param>
     /// <param name="deferred">names of services to skip, because the caller updates them later</param>
     /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
         ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig, SecretOrConfig> next,
-        string[] deferred, CancellationToken ct) =>
-        PutAsync(manager, kind, name, versions => next(versions[0]), deferred, ct);
+        string[] deferred, CancellationToken ct, RotationSource source = RotationSource.Command) =>
+        PutAsync(manager, kind, name, versions => next(versions[0]), deferred, source, ct);
 
     /// <param name="number">the version whose data to restore; null for the previous version</param>
     /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
@@ -50,7 +49,7 @@ internal static class FileVersionWrites
                     ? labels.SetItem(FileLabels.AllowEmpty, "true")
                     : labels,
             };
-        }, deferred: [], ct);
+        }, deferred: [], RotationSource.Command, ct);
 
     private static SecretOrConfig Find(FileKind kind, SecretOrConfig[] versions, ulong? number)
     {
@@ -65,7 +64,7 @@ internal static class FileVersionWrites
     /// <param name="build">builds the desired version from all versions, newest first</param>
     private static async Task<(FileId Id, bool IsNew)> PutAsync(
         ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig[], SecretOrConfig> build,
-        string[] deferred, CancellationToken ct)
+        string[] deferred, RotationSource source, CancellationToken ct)
     {
         var id = FileId.From(manager.Ids.Next());
         var newest = id;
@@ -77,13 +76,17 @@ internal static class FileVersionWrites
         {
             SecretOrConfig[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
-            var desired = build(versions);
+            var desired = ManualRotations.Next(state, current, build(versions), source);
             SecretOrConfigValidator.Check(kind, desired);
             SecretOrConfigValidator.CheckDriver(manager, desired);
-            if (HasContentOf(current, desired))
+            // A plugin's value is unknown, so for a command it always differs.
+            if (ManualRotations.HaveSameContent(current, desired)
+                && (desired.Driver is null || source == RotationSource.Deployment))
             {
                 newest = current.Id;
-                return SecretOrConfigWrites.Relabelled(current, desired.Labels, now);
+                return desired.DeployedDigest == current.DeployedDigest
+                    ? SecretOrConfigWrites.Relabelled(current, desired.Labels, now)
+                    : [Change.Update(desired with { Meta = current.Meta.Touched(now) })];
             }
             if (desired.Driver is not null) // a secret that a backup or restore uses cannot come from a plugin
                 SecretOrConfigWrites.RequireNoBackup(new InUse(state), current);
@@ -107,9 +110,4 @@ internal static class FileVersionWrites
 
     private static string? ServiceNameOf(Change change) =>
         ((change.Value as Service)?.Spec ?? (change.Value as ServiceRevision)?.Spec)?.Name;
-
-    /// <summary>Compares in constant time. A plugin's value is unknown, so it always differs.</summary>
-    private static bool HasContentOf(SecretOrConfig current, SecretOrConfig desired) =>
-        current.IsTemplate == desired.IsTemplate && current.Driver is null && desired.Driver is null
-        && CryptographicOperations.FixedTimeEquals(current.Data.Span, desired.Data.Span);
 }

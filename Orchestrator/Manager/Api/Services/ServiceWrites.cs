@@ -152,7 +152,7 @@ internal static class ServiceWrites
             state, old, WithNewSpec(state, old, spec, isDeployment, manager), now, out var extra);
         // A deployment does not write an unchanged service, and most services of a large one are unchanged.
         if (isDeployment && !old.Spec.Mode.IsJob && Canonical.Same(old.Spec, allocated.Spec))
-            return (state, old);
+            return (state, old with { RuleBaseline = allocated.RuleBaseline });
         var changes = WriteAdmission.AdmitServices(
             state, [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra]);
         ServicePrivileges.Preview(manager, state, changes);
@@ -231,7 +231,8 @@ internal static class ServiceWrites
                 throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
                     + $"run swarmnet service rm {spec.Name}");
             var auth = Revisions.RegistryAuthFor(spec, old);
-            var next = old with { Spec = spec, RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
+            var next = ManualRules.AfterRollback(state, old, spec);
+            next = next with { RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
             return UpdateChanges(state, old, next, UpdateState.RollbackStarted, Revisions.RollbackRequested, now);
         }, ct);
         return [.. settingWarnings, .. warnings];
@@ -278,14 +279,15 @@ internal static class ServiceWrites
             throw ApiException.NotImplemented("renaming services is not supported");
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
-        spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
+        var next = isDeployment ? ManualRules.AfterDeployment(old, spec) : old with { Spec = spec };
+        spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, next.Spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(isDeployment ? IgnoredRuntimes.Omit(manager, old, spec) : spec, old.Spec);
         spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasSafeDefaults = old.Spec.HasSafeDefaults };
         spec = FileVersions.WithCurrentVersions(state, spec with { MayFinish = old.Spec.MayFinish }, old.Spec);
         var shown = DefaultsMapper.FilledSpecOf(state, old, manager.UserAgent);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         spec = CreatedSources.Allow(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
-        return old with { Spec = isDeployment ? IgnoredTuning.Omit(state, old, spec) : spec };
+        return next with { Spec = isDeployment ? IgnoredTuning.Omit(state, old, spec) : spec };
     }
 
     private static Change[] UpdateChanges(
@@ -309,7 +311,7 @@ internal static class ServiceWrites
         manager.CommitAsync(state =>
         {
             var old = target.RequireCurrent(state);
-            var next = change(state, old);
+            var next = isDeployment ? change(state, old) : ManualRules.AfterCommand(state, old, change(state, old));
             var now = manager.Time.GetUtcNow();
             Change[] changes =
             [

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
@@ -121,7 +122,8 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             // restores or removes each of them later. Helm hooks are not deferred, since a rollback does not run them.
             var deferred = new StackObjects(manager.State, revision.Stack).Services
                 .Where(service => !SkippedJobs.IsHook(service.Spec)).Select(service => service.Spec.Name);
-            return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);
+            return FileVersionWrites.AddAsync(
+                manager, kind, current.Key, Restored, [.. deferred], ct, RotationSource.Rollback);
         }
         var created = kind.New(FileId.From(manager.Ids.Next()), file.Name);
         return SecretOrConfigWrites.CreateAsync(manager, kind, Restored(created), ct);

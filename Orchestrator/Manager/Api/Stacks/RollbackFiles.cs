@@ -1,7 +1,7 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Options;
-using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -21,13 +21,15 @@ internal sealed class RollbackFiles(
             var (kind, current) = (RollbackTarget.KindOf(file), target.CurrentVersionOf(file));
             if (target.RecordedVersionOf(file) is not { } recorded)
                 ReportRemovedVersion(kind, file, current);
-            else if (current is not null && HaveSameContent(current, recorded))
+            else if (current is not null && ManualRotations.HaveSameContent(current, recorded))
             {
                 if (stack.Owns(current) && !current.Labels.SequenceEqual(file.Labels))
                     draft.Restore(kind, file.Name, current); // only the labels differ
             }
             else if (current is Secret secret && ReasonToKeep(secret, file.Name) is { } reason)
                 draft.Warn($"secret {file.Name} keeps its present content, {reason}");
+            else if (current is { IsManual: true })
+                draft.Warn(ManualRotations.Describe(state, current, recorded));
             else
             {
                 restored.Add(file.Id);
@@ -36,10 +38,6 @@ internal sealed class RollbackFiles(
         }
         return restored;
     }
-
-    private static bool HaveSameContent(SecretOrConfig one, SecretOrConfig other) => one.IsTemplate == other.IsTemplate
-        && one.Data.Span.SequenceEqual(other.Data.Span)
-        && Canonical.Same(one.Driver ?? new DriverConfig(), other.Driver ?? new DriverConfig());
 
     private void ReportRemovedVersion(string kind, RecordedFile file, SecretOrConfig? current)
     {

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Orchestrator.Control.Secrets;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Secrets;
@@ -17,6 +18,11 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
 
     public bool IsRotation => Action == StackChangeDto.Rotate;
 
+    /// <summary>The files now have the content that a command or a rollback has stored.</summary>
+    public bool IsAdopted => !IsRotation && Current is { DeployedDigest.Length: > 0 }
+        && Desired is { Data: not null } or { Driver: not null }
+        && StackChanges.StackOf(Desired.Labels) == StackChanges.StackOf(Current.Labels);
+
     public static FileChange Of(StackChanges changes, FileKind kind, DesiredFileDto planned)
     {
         var current = kind == FileKind.Secret
@@ -26,7 +32,7 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
         {
             (null, _) => StackChangeDto.None,
             (_, null) => StackChangeDto.Create,
-            _ => ActionFor(changes, planned, current),
+            _ => ActionFor(changes, kind, planned, current),
         };
         return new(kind, planned, current, action);
     }
@@ -38,11 +44,11 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
         IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
         Wire.Strings(first).SequenceEqual(Wire.Strings(second));
 
-    private static string ActionFor(StackChanges changes, DesiredFileDto planned, SecretOrConfig current)
+    private static string ActionFor(StackChanges changes, FileKind kind, DesiredFileDto planned, SecretOrConfig current)
     {
         var (desired, shown) = (planned.Spec!, SecretOrConfigMapper.ToDto(current, changes.Manager.Caller).Spec);
         // Otherwise a caller could test guesses of a value that it can neither read nor replace.
-        changes.Require(Verb.Update, "secret", current is Secret && (desired.Driver ?? shown.Driver) is null);
+        changes.Require(Verb.Update, "secret", current is Secret && desired.Driver is null);
         var stored = current is Secret ? current.Data : shown.Data ?? default;
         var isSame = (desired.Driver ?? shown.Driver) is null
             ? Has(desired.Data ?? default)
@@ -51,12 +57,20 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
         {
             if (!isSame && other.Warning is { } warning)
                 changes.Warnings.Add(warning);
+            desired.Data = null; // not to be stored
             return StackChangeDto.None;
         }
-        if (!isSame || shown.Templating?.Name != desired.Templating?.Name)
+        var hasOtherOwner = StackChanges.StackOf(desired.Labels) != StackChanges.StackOf(current.Labels);
+        if (current.IsManual && !hasOtherOwner && (current is Secret || shown.Data is not null)
+            && SecretOrConfigMapper.FromDto(kind, current.Id, desired) is var content
+            && ManualRotations.Keeps(current, content))
+        {
+            changes.Kept.Add(ManualRotations.Describe(changes.State, current, content));
+            (desired.Data, desired.Driver, desired.Templating) = (null, null, null); // leaves only the labels to update
+        }
+        else if (!isSame || shown.Templating?.Name != desired.Templating?.Name)
             return StackChangeDto.Rotate;
         // Another owner's object with the same content keeps its labels, so that it outlives the stack.
-        var hasOtherOwner = StackChanges.StackOf(desired.Labels) != StackChanges.StackOf(current.Labels);
         return hasOtherOwner || AreSame(desired.Labels, current.Labels) ? StackChangeDto.None : StackChangeDto.Update;
 
         bool Has(ReadOnlyMemory<byte> data) => CryptographicOperations.FixedTimeEquals(data.Span, stored.Span);

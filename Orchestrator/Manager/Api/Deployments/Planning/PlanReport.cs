@@ -1,10 +1,11 @@
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>Describes the results of one namespace's writes to the caller. Pure.</summary>
-internal sealed class PlanReport(StackChanges changes, IReadOnlyList<OneShotVerdictDto> oneShots)
+internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IReadOnlyList<OneShotVerdictDto> oneShots)
 {
     private readonly List<StackChangeDto> _shown = [];
     private List<BoundPathDto> _remotePaths = [];
@@ -49,6 +50,12 @@ internal sealed class PlanReport(StackChanges changes, IReadOnlyList<OneShotVerd
     private void Describe(StackChangeDto change, ServiceChange service, DeploymentResultDto result)
     {
         change.Id = service.Stored?.Key;
+        if (service.Stored is { } stored && after.Service(stored.Id) is { } next
+            && ManualRules.Describe(next) is { } kept && change.Warnings?.Contains(kept) == true)
+        {
+            changes.Kept.Add(kept);
+            change.Warnings = Wire.OrNull([.. change.Warnings.Except([kept])]);
+        }
         change.Images = [.. service.Desired.TaskTemplate.Containers().Select(container => container.Image ?? "")];
         change.Fields = result.Change?.Changes;
         change.Defaults = result.Change?.Defaults ?? result.Placement?.Defaults;

@@ -79,6 +79,8 @@ internal sealed class PlannedStack : IStackWrites
         }
         foreach (var (changes, _) in _namespaces.Where(ns => ns.Changes.Document.Semantics != DesiredStackDto.Swarm))
             await ExternalVolumes.RequireAsync(_api, changes, outcome.After.In(changes.Manager.Namespace), _ct);
+        foreach (var (changes, _) in _namespaces)
+            await VolumeChanges.RefuseAsync(_api, changes, outcome.After.In(changes.Manager.Namespace), _ct);
     }
 
     public async Task<StackPlanDto> ReportAsync(DeploymentOutcome outcome)
@@ -91,7 +93,7 @@ internal sealed class PlannedStack : IStackWrites
         {
             var (ns, commit) = (changes.Manager.Namespace, outcome.Commit);
             var verdicts = outcome.OneShots.Where(verdict => verdict.Service.Namespace == ns).ToList();
-            var report = new PlanReport(changes, OneShotMapper.ToDtos(verdicts) ?? []);
+            var report = new PlanReport(changes, outcome.After, OneShotMapper.ToDtos(verdicts) ?? []);
             foreach (var index in outcome.Order!.Where(indexes.Contains))
                 report.Add(_writes[index], results[index]);
             changes.Warnings.AddRange(commit?.Warnings.GetValueOrDefault(ns) ?? []);

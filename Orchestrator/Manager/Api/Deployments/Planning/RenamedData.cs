@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>Checks the effect on data when a Compose file renames a service, or changes a volume. Pure.</summary>
@@ -10,7 +8,6 @@ internal static class RenamedData
     {
         var warnings = changes.Warnings;
         warnings.AddRange(changes.Services.SelectMany(AbandonedVolumeWarnings));
-        warnings.AddRange(changes.Services.SelectMany(IgnoredLabelWarnings).Distinct());
         var orphans = OrphansByMount(changes);
         var shared =
             from change in changes.Services
@@ -49,22 +46,6 @@ internal static class RenamedData
         where mount.Target == old.Target?.TrimEnd('/')
         select $"service {change.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
             + "kept, but not copied";
-
-    /// <summary>The engine sets a volume's labels only when it creates the volume.</summary>
-    private static IEnumerable<string> IgnoredLabelWarnings(ServiceChange change)
-    {
-        return
-            from mount in change.Desired.Mounts()
-            from old in change.Current?.Mounts() ?? []
-            where mount.Source is { Length: > 0 } && old.Source == mount.Source
-            where LabelsOf(mount).Except(LabelsOf(old)).Any()
-            select $"volume {mount.Source} keeps its labels: to apply the new ones, give the volume a new name";
-
-        static IEnumerable<KeyValuePair<string, string>> LabelsOf(MountDto mount) =>
-            (mount.VolumeOptions?.Labels ?? ImmutableDictionary<string, string>.Empty)
-                .Where(label => label.Key != StackLabels.Namespace)
-                .Where(label => !label.Key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal));
-    }
 
     private static bool IsLongRunning(ServiceSpecDto spec) => !spec.IsJob() && spec.Mode?.Replicated?.Replicas != 0;
 

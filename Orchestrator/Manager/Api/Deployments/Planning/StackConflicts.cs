@@ -67,16 +67,8 @@ internal static class StackConflicts
         if (planned.Spec is null && network is null)
             return $"external network {name} does not exist: create it with swarmnet network create {name}, or remove "
                 + "external";
-        if (planned.Spec is null || network is null)
+        if (planned.Spec is null || network is null || StackChanges.StackOf(network.Labels) == changes.Stack)
             return null;
-        if (StackChanges.StackOf(network.Labels) == changes.Stack)
-        {
-            if (string.Join(", ", Differences(planned, network)) is { Length: > 0 } fields)
-                changes.Kept.Add(
-                    $"{fields}: network {name} already exists with different settings, and networks cannot "
-                    + $"be changed. To recreate it, first run swarmnet stack rm {changes.Stack}");
-            return null;
-        }
         if (network.Labels?.GetValueOrDefault(ProjectLabel) is not { } project)
             return $"network {name} already exists and does not belong to this stack: {RenameHint(changes)}";
         var problem = $"network {name} belongs to the Compose project {SanitizedText.Of(project)}: run docker compose "
@@ -87,24 +79,6 @@ internal static class StackConflicts
             return problem;
         changes.Warnings.Add(problem);
         return null;
-    }
-
-    private static IEnumerable<string> Differences(DesiredNetworkDto planned, NetworkDto network)
-    {
-        var desired = planned.Spec!;
-        if (desired.Driver != network.Driver)
-            yield return "driver";
-        if (desired.Internal != network.Internal)
-            yield return "internal";
-        if (desired.Attachable != network.Attachable && !planned.AttachableByDefault)
-            yield return "attachable";
-        if (desired.EnableIpv6 is { } ipv6 && ipv6 != network.EnableIpv6)
-            yield return "enable_ipv6";
-        if (desired.Ipam?.Config is { } pools
-            && pools.Select(pool => pool.Subnet).Except((network.Ipam.Config ?? []).Select(pool => pool.Subnet)).Any())
-            yield return "ipam";
-        if (desired.Labels?.Any(label => network.Labels?.GetValueOrDefault(label.Key) != label.Value) == true)
-            yield return "labels";
     }
 
     private static string? ProblemOf(StackChanges changes, FileChange file)

@@ -2,7 +2,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.ServiceNames;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
@@ -26,6 +28,9 @@ internal sealed class StackWrites
             AddNetwork(network);
         AddServiceNames(areNew: true);
         changes.Files.FindAll(file => file.Action != StackChangeDto.None).ForEach(AddFile);
+        foreach (var file in changes.Files.Where(file => file.IsAdopted)) // stores no new version
+            Add($"rotate {file.Kind.Name}", file.Name, Json(file.Desired!, WireJson.Default.TaskFileSpecDto), file.Name)
+                .Tolerates = IsForbidden;
         var early = ReplacedWriters();
         early.ForEach(removal => AddRemoval(removal, DeploymentPhases.Change));
         AddPins();
@@ -112,12 +117,21 @@ internal sealed class StackWrites
 
     private void AddNetwork(DesiredNetworkDto planned)
     {
-        if (planned.Spec is not { } spec || _changes.State.NetworkNamed(planned.Name)?.Spec.Name == planned.Name)
+        var stored = _changes.State.NetworkNamed(planned.Name) is { } one && one.Spec.Name == planned.Name ? one : null;
+        if (planned.Spec is not { } spec || (stored is not null && (planned.Shared || IsCurrent(stored))))
             return;
         if (planned.Shared)
             spec.Labels = Wire.Strings(spec.Labels).SetItem(StackLabels.SharedNetwork, "true");
-        Add(planned.Location, ChangeOf(StackChangeDto.Network, planned.Name, isNew: true),
-            Json(spec, WireJson.Default.NetworkCreateDto));
+        var request = Add(planned.Location, ChangeOf(StackChangeDto.Network, planned.Name, isNew: stored is null),
+            Json(spec, WireJson.Default.NetworkCreateDto)).Request;
+        request.Action = "create network";
+        request.Query = new Dictionary<string, string> { [StackNetworkWrites.UpdateFlag] = stored is null ? "0" : "1" };
+
+        bool IsCurrent(SwarmNetwork network)
+        {
+            planned.Spec!.Attachable = planned.AttachableByDefault ? network.Spec.Attachable : planned.Spec.Attachable;
+            return Canonical.Same(network.Spec, StackNetworkWrites.SpecOf(network, planned.Spec));
+        }
     }
 
     private void AddServiceNames(bool areNew)

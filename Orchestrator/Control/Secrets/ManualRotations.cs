@@ -1,0 +1,56 @@
+using System.Security.Cryptography;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Control.Secrets;
+
+public enum RotationSource
+{
+    Command,
+    Deployment,
+    Rollback,
+}
+
+/// <summary>Keeps a command's rotation of a secret or config until its stack's files change it. Pure.</summary>
+public static class ManualRotations
+{
+    /// <summary>The version to store in place of the requested one. It may have the current content.</summary>
+    public static SecretOrConfig Next(
+        StateSnapshot state, SecretOrConfig current, SecretOrConfig requested, RotationSource source)
+    {
+        if (StackObjects.StackOf(current) is null || !state.AllowsNewFields())
+            return requested;
+        var (digest, isSame) = (DigestOf(requested), HaveSameContent(current, requested));
+        if (source == RotationSource.Deployment)
+            return Keeps(current, requested)
+                ? current with { Labels = requested.Labels }
+                : requested with { DeployedDigest = "", IsManual = isSame && current.IsManual };
+        var deployed = current.DeployedDigest.Length > 0 ? current.DeployedDigest : DigestOf(current);
+        return isSame ? requested : requested with
+        {
+            DeployedDigest = digest == deployed ? "" : deployed,
+            IsManual = source == RotationSource.Command && digest != deployed,
+        };
+    }
+
+    /// <summary>Whether a deployment of the desired content leaves the current one.</summary>
+    public static bool Keeps(SecretOrConfig current, SecretOrConfig desired) =>
+        current.IsManual && current.DeployedDigest == DigestOf(desired);
+
+    public static bool HaveSameContent(SecretOrConfig one, SecretOrConfig other) => DigestOf(one) == DigestOf(other);
+
+    /// <param name="desired">has the content that was not applied</param>
+    public static string Describe(StateSnapshot state, SecretOrConfig current, SecretOrConfig desired)
+    {
+        var (kind, name) = (current is Secret ? "secret" : "config", current.Name);
+        var command = FileVersions.Of(state, current).FirstOrDefault(old => HaveSameContent(old, desired)) is { } stored
+            ? $"rollback --to {stored.Number} {name}"
+            : $"update {name} FILE";
+        return $"kept {kind} {name}, which a command has rotated. Put its new content into the files, or restore the "
+            + $"earlier one: swarmnet {kind} {command}{Namespaces.Flag(current.Namespace)}";
+    }
+
+    internal static string DigestOf(SecretOrConfig file) => Convert.ToHexString(SHA256.HashData(
+        [file.IsTemplate ? (byte)1 : (byte)0, .. RecordSerializer.Serialize(file.Driver ?? new()), .. file.Data.Span]));
+}
