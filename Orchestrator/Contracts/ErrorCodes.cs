@@ -38,6 +38,7 @@ public static class ErrorCodes
     public const string AdmissionRefused = "admission_refused";
     public const string AdmissionUnavailable = "admission_unavailable";
     public const string DeploymentOutdated = "deployment_outdated";
+    public const string BuildRequired = "build_required";
     public const string OneShotRunning = "one_shot_running";
 
     /// <summary>The code of an error that has no more specific one.</summary>

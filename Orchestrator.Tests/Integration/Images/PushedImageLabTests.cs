@@ -212,11 +212,11 @@ public sealed class PushedImageLabTests
 
         var first = await DeployAsync("good");
         Assert.That(Lines(first).Where(line => line.Contains("building with")), Has.Exactly(1).Items);
-        Assert.That(first, Does.Match("host3: sent . of 3 layers of shop_web").And.Contain("host3: sent 0 of 3 layers of shop_worker"));
+        Assert.That(first, Does.Match("host3: sent . of 3 layers of swarmnet-ns_default_shop_web").And.Contain("host3: sent 0 of 3 layers of swarmnet-ns_default_shop_worker"));
         Assert.That(Lines(await DeployAsync("good")), Has.None.Contain("sent").And.Some.EqualTo("The stack is up to date."));
 
         await RunAsync("image", "untag", "shop_web");
-        Assert.That(await DeployAsync("good"), Does.Contain("layers of shop_web").And.Not.Contain("layers of shop_worker"));
+        Assert.That(await DeployAsync("good"), Does.Contain("layers of swarmnet-ns_default_shop_web").And.Not.Contain("layers of swarmnet-ns_default_shop_worker"));
         Assert.That(await DeployAsync("bad", exitCode: 1), Does.Contain("grep good").And.Contain("building service web, worker failed"));
         Assert.That(await TagsAsync(builder), Has.None.StartWith("swarmnet-build"));
         await RemoveServicesAsync();

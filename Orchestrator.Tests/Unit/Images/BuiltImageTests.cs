@@ -18,23 +18,27 @@ public sealed class BuiltImageTests
     [TearDown]
     public async Task StopAsync() => await _host.DisposeAsync();
 
-    [TestCase("default", "shop_web:latest")]
+    [TestCase("default", "swarmnet-ns_default_shop_web:latest")]
     [TestCase("red", "swarmnet-ns_red_shop_web:latest")]
     public async Task A_generated_tag_contains_the_namespace(string space, string tag) =>
         Assert.That(await BuildAsync(space, "build: ."), Does.Contain($"no node received {tag}"));
 
     [Test]
-    public async Task An_administrator_builds_a_stated_tag_under_that_name([Values("default", "red")] string space) =>
-        Assert.That(await BuildAsync(space, "build: ., image: 'site:1'"), Does.Contain("no node received site:1"));
+    public async Task An_administrator_builds_under_a_private_name([Values("default", "red")] string space) =>
+        Assert.That(await BuildAsync(space, "build: ., image: 'site:1'"), Does.Contain($"no node received swarmnet-ns_{space}_site:1"));
 
     [Test]
-    public async Task A_build_cannot_move_a_tag_that_another_namespace_runs()
+    public async Task An_older_clients_build_cannot_move_a_tag_that_another_namespace_runs()
     {
         await PushAsync("site:1", 1);
         await DeployAsync("red", "site:1");
-        Assert.That(await BuildAsync("default", "build: ., image: 'site:1'"),
-            Does.Contain("a service of another namespace uses the image site:1").And.Not.Contain("shop_web"));
+        var response = await _host.PostAsync("/swarmnet/v1/images/plan", $$"""{"Image":"{{Pinned("site:1", 2)}}","IsBuild":true}""");
+        Assert.That(response.Body, Does.Contain("a service of another namespace uses the image site:1").And.Not.Contain("shop_web"));
     }
+
+    [Test]
+    public async Task A_diff_builds_but_pushes_nothing() => Assert.That(
+        await BuildAsync("red", "build: .", flags: "--dry-run --build"), Does.Contain("Building web").And.Not.Contain("node"));
 
     [TestCase("default", "nginx", "swarmnet-ns_default_nginx:latest")]
     [TestCase("red", "reg.test:5000/a/b:V1", "swarmnet-ns_red_reg.test-5000__a__b:V1")]
@@ -94,46 +98,44 @@ public sealed class BuiltImageTests
     }
 
     [TestCase("red", "build: ., ", "swarmnet-ns_red_site:1@")]
-    [TestCase("red", "", "site:1")]
+    [TestCase("red", "", "swarmnet-ns_red_site:1@")]
     [TestCase("blue", "build: ., ", "site:1")]
-    public async Task A_deployment_without_a_build_uses_only_an_own_build(string space, string build, string expected)
+    public async Task A_deployment_without_a_build_uses_only_a_build_of_its_namespace(string space, string build, string expected)
     {
         await PushAsync("swarmnet-ns_red_site:1", 1);
         var error = await BuildAsync(space, build + "image: 'site:1'", "deployer", "-d --resolve-image never");
         Assert.That(_host.State.In(space).ServiceNamed("shop_web")?.Spec.Template.Container.Image, Does.StartWith(expected), error);
     }
 
-    [TestCase("default", "shop_web:latest", true, true)]
-    [TestCase("red", "swarmnet-ns_red_shop_web:latest", true, true)]
-    [TestCase("red", "swarmnet-ns_blue_shop_web:latest", true, false)]
-    [TestCase("red", "shop_web:latest", true, false)]
-    [TestCase("default", "shop_web:latest", false, false)]
-    public async Task With_Composes_semantics_a_removed_service_returns_with_its_last_build(
-        string space, string tag, bool isCompose, bool isReused)
+    [TestCase("default", "shop_web:latest")]
+    [TestCase("red", "swarmnet-ns_blue_shop_web:latest")]
+    public async Task A_service_without_an_image_takes_only_a_build_of_its_stack(string space, string tag)
     {
         await PushAsync(tag, 1);
-        var error = await BuildAsync(space, "build: .", flags: "-d", header: isCompose ? "x-swarmnet-semantics: compose" : "");
-        Assert.That(
-            _host.State.In(Namespaces.ToStored(space)).ServiceNamed("shop_web")?.Spec.Template.Container.Image,
-            Is.EqualTo(isReused ? Pinned(tag, 1) : null), error);
-        Assert.That(error, Does.Contain(isReused ? "takes the last build" : "no image is specified"));
+        var error = await BuildAsync(space, "build: .", flags: "-d", header: "x-swarmnet-semantics: compose");
+        Assert.That(error, Does.Contain("services.web: no image is specified: use stack deploy --build"));
+        Assert.That(_host.State.In(Namespaces.ToStored(space)).ServiceNamed("shop_web"), Is.Null);
     }
 
-    [TestCase("shop_web:latest", 1)]
-    [TestCase("shared:latest", 2)]
-    public async Task Only_a_generated_tag_ignores_the_version_of_another_namespace(string tag, byte expected)
+    [Test]
+    public async Task A_shared_build_of_another_namespace_does_not_replace_an_own_one()
     {
-        await PushAsync(tag, 1);
-        await DeployAsync("red", tag);
-        await PushAsync(tag, 2);
-        await DeployAsync("blue", tag);
-        Assert.That(await ResolveAsync("red"), Is.EqualTo(PushedReference.DigestOf([expected])));
+        const string Tag = "shop_web:latest";
+        await PushAsync(Tag, 1);
+        await DeployAsync("red", Tag);
+        await _host.ApplyAsync(Change.Create(new BuildRecord
+        {
+            Stack = "shop", Namespace = "red", Tag = Tag, Image = Pinned(Tag, 1), BuiltAt = 1, Meta = ObjectMeta.New(default),
+        }));
+        await PushAsync(Tag, 2);
+        await DeployAsync("blue", Tag);
+        Assert.That(await ResolveAsync("red"), Is.EqualTo(PushedReference.DigestOf([1])));
         Assert.That(await ResolveAsync("blue"), Is.EqualTo(PushedReference.DigestOf([2])));
-        await PushAsync(tag, 3);
+        await PushAsync(Tag, 3);
         Assert.That(await ResolveAsync("red"), Is.EqualTo(PushedReference.DigestOf([3])));
 
         async Task<string?> ResolveAsync(string space) =>
-            (string?)Expect(200, await _host.GetAsync($"/ns/{space}/distribution/{tag}/json")).Json["Descriptor"]!["digest"];
+            (string?)Expect(200, await _host.GetAsync($"/ns/{space}/distribution/{Tag}/json")).Json["Descriptor"]!["digest"];
     }
 
     [Test]
@@ -160,10 +162,11 @@ public sealed class BuiltImageTests
 
     [TestCase("nginx:latest")]
     [TestCase("shop_web:2")]
-    public async Task Other_tags_keep_their_meaning_beside_a_build(string tag)
+    public async Task A_stated_tag_means_the_build_only_in_its_namespace(string tag)
     {
         await PushAsync($"swarmnet-ns_red_{tag}", 1);
-        Assert.That(await RunJobAsync("red", $"--no-resolve-image {tag}"), Is.EqualTo(tag));
+        Assert.That(await RunJobAsync("red", $"--no-resolve-image {tag}"), Is.EqualTo(Pinned($"swarmnet-ns_red_{tag}", 1)));
+        Assert.That(await RunJobAsync("blue", $"--no-resolve-image {tag}"), Is.EqualTo(tag));
     }
 
     [Test]

@@ -7,6 +7,7 @@ using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Manager.Leader.Images;
@@ -209,7 +210,7 @@ public sealed class PushedImageTests
         AddNode("a", Copy(First, 10));
         var service = AddService("app:1", 1);
         var spec = _plane.State.Service(service)!.Spec;
-        Assert.That(ImageCatalog.Pin(_plane.State, spec, spec), Is.SameAs(spec));
+        Assert.That(ImageTag.Pin(_plane.State, spec, spec), Is.SameAs(spec));
     }
 
     [Test]
@@ -218,7 +219,7 @@ public sealed class PushedImageTests
         AddNode("a", Copy(First, 10));
         AddNode("b");
         var sidecar = new PodContainer { Name = "log", Kind = PodContainerKind.Sidecar, Container = new() { Image = "app:1" } };
-        _plane.AddService("web", 2, spec => ImageCatalog.Pin(_plane.State, spec with
+        _plane.AddService("web", 2, spec => ImageTag.Pin(_plane.State, spec with
         {
             Template = new() { Container = new() { Image = "web:1" }, Pod = new() { Containers = [sidecar] } },
         }, stored: null));

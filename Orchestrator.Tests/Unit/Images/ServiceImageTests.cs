@@ -73,17 +73,17 @@ public sealed class ServiceImageTests
             + "Each node resolves the tag itself, so tasks may run different versions of the image.\n"));
     }
 
-    [TestCase(429, "--image app:1", $"app:1@{Older}", "Warning: app:1 keeps its previous digest: no\n")]
-    [TestCase(401, "--image app:1", "app:1", "Warning: app:1 is not pinned to a digest: no. Each node resolves the tag itself")]
-    [TestCase(401, "--resolve-image always", $"app:1@{Older}", "Warning: app:1 keeps its previous digest: no\n")]
-    public async Task A_registry_error_keeps_the_digest_unless_access_to_a_given_image_is_denied(
-        int status, string args, string image, string warning)
+    [TestCase(429, "--image app:1")]
+    [TestCase(401, "--image app:1")]
+    [TestCase(401, "--resolve-image always")]
+    public async Task A_registry_error_fails_for_a_tag_that_came_from_there(int status, string args)
     {
         daemon.On("GET /services/web", Service($"app:1@{Older}"));
         daemon.On("GET /distribution/app:1/json", """{"message":"no"}""", status);
         var outcome = await RunAsync(["update", .. args.Split(' '), "web"]);
-        Assert.That(ImageOf(JsonNode.Parse(daemon.Seen.Last().Body)!), Is.EqualTo(image));
-        Assert.That(outcome.Error, Does.StartWith(warning));
+        Assert.That(outcome.ExitCode, Is.EqualTo(1));
+        Assert.That(outcome.Error, Does.Contain("cannot be resolved: no").And.Contain("add --resolve-image changed"));
+        Assert.That(daemon.Seen.Last().Body, Is.Empty);
     }
 
     [Test]

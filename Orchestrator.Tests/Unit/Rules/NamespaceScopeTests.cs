@@ -29,7 +29,7 @@ public sealed class NamespaceScopeTests
         ["Gateway/BypassAdmission.cs"] = "compares only the routes of services in one namespace",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
         ["Images/DeclaredVolumes.cs"] = "reads only nodes",
-        ["Images/GeneratedTags.cs"] = "checks whether another namespace built a shared tag, and names none",
+        ["Images/ImageTag.cs"] = "checks whether any namespace built a shared tag, and names none",
         ["Images/ClusterImageEndpoints.cs"] = "lists all images only for a cluster-wide caller",
         ["Logs/LogEndpoints.cs"] = "names the tasks of a scoped lookup",
         ["Logs/ServiceLog.cs"] = "follows the services of a scoped lookup",

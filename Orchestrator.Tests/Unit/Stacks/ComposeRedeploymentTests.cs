@@ -105,9 +105,10 @@ public sealed class ComposeRedeploymentTests
         Assert.That((await _cluster.RunAsync("stack diff -c - shop", File)).Out, Does.Not.Contain("Image"));
     }
 
-    [TestCase("", ExitCode.Ok)]
+    [TestCase("", ExitCode.Failed)]
     [TestCase("--resolve-image always", ExitCode.Failed)]
-    public async Task An_unchanged_deployment_keeps_its_digest_while_the_registry_is_down(string flag, int exitCode)
+    [TestCase("--resolve-image changed", ExitCode.Ok)]
+    public async Task A_deployment_fails_while_the_registry_is_down_unless_it_needs_no_lookup(string flag, int exitCode)
     {
         await using var registry = await RegistryServer.StartAsync();
         var digest = registry.Push("app", "1", "linux/amd64");
@@ -116,7 +117,7 @@ public sealed class ComposeRedeploymentTests
         registry.Instead = http => Task.FromResult(http.Response.StatusCode = 503);
         var outcome = await _cluster.RunAsync($"stack deploy -d {flag} -c - shop", file);
         Assert.That(outcome.ExitCode, Is.EqualTo(exitCode));
-        Assert.That(outcome.Error, Does.Contain("keeps its previous digest").And.Not.Contain("up to date"));
+        Assert.That(outcome.Error, Does.Contain(exitCode == ExitCode.Ok ? "up to date" : "add --resolve-image changed"));
         Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Does.EndWith(digest));
     }
 

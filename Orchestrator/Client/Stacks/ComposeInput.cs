@@ -21,12 +21,6 @@ public sealed record ComposeInput
 
     public bool Builds { get; init; }
 
-    /// <summary>Whether the stack runs an earlier build with this generated <c>name:tag</c>.</summary>
-    public Func<string, bool> IsBuildDeployed { get; init; } = _ => false;
-
-    /// <summary>Whether the nodes still have a removed service's build, by the same generated name.</summary>
-    public Func<string, bool> IsBuildLeft { get; init; } = _ => false;
-
     public required string Folder { get; init; }
 
     public required string Home { get; init; }

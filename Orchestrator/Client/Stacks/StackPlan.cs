@@ -63,6 +63,9 @@ public sealed record StackPlan
 
     public ImmutableArray<VariableUseDto> Variables { get; init; } = [];
 
+    /// <summary>The images of the services that have <c>build</c>, but no <c>image</c>.</summary>
+    public ImmutableHashSet<string> GeneratedImages { get; init; } = [];
+
     public required ImmutableArray<ComposeProblem> Warnings { get; init; }
 }
 

@@ -67,8 +67,7 @@ public static class StackPlanner
         project = project with { IsCompose = semantics == Semantics.Compose, Stat = input.Stat };
         var stack = new Stack(root, new StackNaming(input.Name), project, services)
         {
-            Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed, IsBuildLeft = input.IsBuildLeft,
-            Semantics = semantics,
+            Builds = input.Builds, Semantics = semantics,
         };
         root.ReportUnknownKeys();
         var enabled = services.Enabled;
@@ -97,6 +96,7 @@ public static class StackPlanner
             DisabledServices = [.. services.Disabled.Keys.Select(stack.Naming.HostNameOf)],
             LocalFolders = [.. stack.LocalFolders],
             BuildableImages = [.. stack.BuildableImages],
+            GeneratedImages = [.. stack.GeneratedImages],
             ExplicitlyWritable = [.. stack.ExplicitlyWritable],
             PathVolumes = stack.PathVolumes.ToImmutableSortedDictionary(StringComparer.Ordinal),
             Folder = folder,

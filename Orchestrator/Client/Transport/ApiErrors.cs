@@ -47,6 +47,7 @@ internal static class ApiErrors
             or ErrorCodes.ManagerCannotLeave or ErrorCodes.LastManagerCannotLeave
             or ErrorCodes.QuotaExceeded => ExitCode.Conflict,
         ErrorCodes.PredefinedNetwork or ErrorCodes.AdmissionRefused => ExitCode.Failed,
+        ErrorCodes.BuildRequired => ExitCode.Usage,
         ErrorCodes.NoLeader => ExitCode.Unreachable,
         _ => status switch
         {

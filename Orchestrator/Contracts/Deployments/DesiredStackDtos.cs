@@ -23,9 +23,15 @@ public sealed record DesiredStackDto
     /// <summary>As <c>--resolve-image</c>: <c>always</c>, <c>changed</c> or <c>never</c>.</summary>
     public string? ResolveImages { get; set; }
 
-    /// <summary>The images that were built for this deployment, as the specs name them, with their <c>VOLUME</c> paths.
-    /// </summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>>? BuiltImages { get; set; }
+    /// <summary>The images that were built for this deployment, by their names in the specs. The client pushes each
+    /// under its namespace's private name.</summary>
+    public IReadOnlyDictionary<string, BuiltImageDto>? BuiltImages { get; set; }
+
+    /// <summary>The images of services that state none. Only a build of the stack provides them.</summary>
+    public IReadOnlyList<string>? GeneratedImages { get; set; }
+
+    /// <summary><c>NAMESPACE/STACK</c>: each service gets the images that its namesake runs there.</summary>
+    public string? ImagesFrom { get; set; }
 
     /// <summary>The images that have a <c>build</c> section, but were not built.</summary>
     public IReadOnlyList<string>? BuildableImages { get; set; }
@@ -64,6 +70,17 @@ public sealed record DesiredStackDto
     public IReadOnlyList<string>? PopulatedVolumes { get; set; }
 
     public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
+}
+
+public sealed record BuiltImageDto
+{
+    /// <summary>As in the reference of a pushed image.</summary>
+    public string Digest { get; set; } = "";
+
+    public PlatformDto? Platform { get; set; }
+
+    /// <summary>The paths of its <c>VOLUME</c> instructions.</summary>
+    public IReadOnlyList<string> Volumes { get; set; } = [];
 }
 
 public sealed record DesiredNamespaceDto

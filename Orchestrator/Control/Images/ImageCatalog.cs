@@ -49,31 +49,6 @@ public static class ImageCatalog
             state, Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
     }
 
-    /// <summary>Resolves pushed tags to digests, because nodes would pull a bare tag from a registry.</summary>
-    /// <param name="stored">the current spec, whose images are not resolved again; null for a new service</param>
-    public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
-    {
-        if (!HasCopies(state))
-            return spec;
-        var pinned = spec.Template.MapContainers(Pinned);
-        return pinned.AllImages().SequenceEqual(spec.Template.AllImages()) ? spec : spec with { Template = pinned };
-
-        ContainerSpec Pinned(ContainerSpec container) =>
-            stored?.Template.AllImages().Contains(container.Image) != true
-            && ImageName.TryParse(container.Image, out var name) && name.Digest.Length == 0
-            && Resolve(state, name) is { } latest
-                ? container with { Image = name.PinnedTo(latest.Name.Digest) }
-                : container;
-    }
-
-    /// <summary>Describes a pushed image as a registry would; null if the name was not pushed.</summary>
-    public static RegistryImage? Find(StateSnapshot state, ImageName name) => Resolve(state, name) is { } copy
-        ? new RegistryImage("application/vnd.oci.image.config.v1+json", copy.Name.Digest, copy.Image.Size)
-        {
-            Platforms = [copy.Platform],
-        }
-        : null;
-
     /// <summary>The newest validly signed push. A node that missed a push still reports an older version.</summary>
     public static ImageCopy? Latest(StateSnapshot state, IEnumerable<ImageCopy> copies) => copies
         .Where(copy => copy.Image.TaggedAt > 0).OrderByDescending(copy => copy.Image.TaggedAt)
@@ -212,6 +187,6 @@ public static class ImageCatalog
     private static IEnumerable<ServiceId> ServicesWithPushedImage(StateSnapshot state) =>
         FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct();
 
-    private static bool HasCopies(StateSnapshot state) =>
+    public static bool HasCopies(StateSnapshot state) =>
         HasCopiesCache.GetOrAdd(state.Nodes, static (_, snapshot) => new(Copies(snapshot).Any()), state).Value;
 }

@@ -31,12 +31,15 @@ public static class PullCredentials
     public static RegistryCredentials? OfRepository(StateSnapshot state, ImageName image) => (
         from service in state.Services.Values
         where service.RegistryAuth.Length > 0 || service.Spec.Labels.ContainsKey(WorkloadLabels.PullSecrets)
-        where ImageName.TryParse(service.Spec.Template.Container.Image, out var used)
-            && (used.Registry, used.Path) == (image.Registry, image.Path)
+        where IsIn(service.Spec.Template.Container.Image, image)
+            || IsIn(service.Spec.Labels.GetValueOrDefault(StackLabels.Image), image) // a build has a private name
         let header = For(state, service, image.Text)
         where HasLogin(header)
         orderby service.Meta.Version descending
         select RegistryCredentials.Read(header)).FirstOrDefault();
+
+    private static bool IsIn(string? image, ImageName repository) =>
+        ImageName.TryParse(image, out var used) && (used.Registry, used.Path) == (repository.Registry, repository.Path);
 
     /// <summary>A client without credentials sends no header, or one with an empty JSON object.</summary>
     private static bool HasLogin(string header) => header is not ("" or RegistryCredentials.None);

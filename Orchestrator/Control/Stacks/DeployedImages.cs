@@ -1,3 +1,5 @@
+using Orchestrator.Core.Images;
+
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Records a stack revision's images, so that a later deployment without a build can reuse them.</summary>
@@ -8,6 +10,15 @@ public static class DeployedImages
 {
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
+
+    /// <summary>The canonical form of the image's name in the stack's files.</summary>
+    public static string TagOf(ServiceSpec spec) =>
+        ImageName.NamesOf(spec.Labels.GetValueOrDefault(StackLabels.Image, "").Split('@')[0])[^1];
+
+    /// <summary>A service with <c>build</c> but no <c>image</c> gets the tag <c>STACK_SERVICE:latest</c>.</summary>
+    public static bool HasGeneratedName(ServiceSpec spec, string image) =>
+        spec.Labels.ContainsKey(StackLabels.Namespace)
+        && image.StartsWith($"{spec.Name}:latest@", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Services that are built from one source differ in the image's name, but not in its digest.</summary>
     /// <returns>the whole name if the image is not pinned</returns>

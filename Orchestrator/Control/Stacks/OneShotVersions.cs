@@ -22,8 +22,13 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
         if (StackObjects.StackOf(oneShot) is not { } stack || Includes(builtImages))
             return false;
         var revisions = new StackRevisions(before, stack);
-        // Without a successful revision, a deployment keeps the present image, which a rollback may have restored.
         var source = revisions.LastSucceeded;
+        // After another command has changed the image, a deployment returns to its own build.
+        if (revisions.All.LastOrDefault(revision => revision is { HasSucceeded: true, IsExternal: false }) is { } own
+            && (Includes(own.BuiltImages) || (RecordedIn(own) is { Spec: var spec } && !HasOtherImage(spec)
+                && DeployedImages.HasGeneratedName(spec, spec.Template.Container.Image))))
+            source = own;
+        // Without a successful revision, a deployment keeps the present image, which a rollback may have restored.
         if (WasHeld && RecordedIn(source) is null)
             source = revisions.Newest;
         if (RecordedIn(source) is not { } kept || DeployedImages.DigestOf(DeployedImages.Of(kept)) != _image)

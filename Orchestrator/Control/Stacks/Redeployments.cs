@@ -38,7 +38,7 @@ internal static class Redeployments
         return newest with
         {
             HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
-            TagBaselines = incoming.TagBaselines, CheckedServices = incoming.CheckedServices,
+            CheckedServices = incoming.CheckedServices,
             // Only a whole deployment shows that its files describe these objects better.
             Source = incoming.Source is { IsOutdated: false, Only: [] } whole
                 ? whole
@@ -54,7 +54,6 @@ internal static class Redeployments
         // After a success, there must be nothing to prune, no new image, and no service to wait for.
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
             return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
-                && newest.TagBaselines.SequenceEqual(merged.TagBaselines)
                 && newest.CheckedServices.SequenceEqual(merged.CheckedServices)
                 && Canonical.Same(newest.Source ?? new(), merged.Source ?? new())
                 && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;

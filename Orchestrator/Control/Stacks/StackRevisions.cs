@@ -69,7 +69,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         var snapshot = DeployedImages.Record(WithCurrentObjects(revision), Finished.LastOrDefault(), All);
         if (revision is { Source: null, RollbackTo: null } && Finished.LastOrDefault()?.Source is { } earlier)
             snapshot = snapshot with { Source = earlier with { IsOutdated = true } };
-        return snapshot with { TagBaselines = TagBaselines.OfNewest([.. All, snapshot]) };
+        return snapshot;
     }
 
     internal StackRevision ExternalSnapshot(DateTimeOffset now) => Snapshot(new()

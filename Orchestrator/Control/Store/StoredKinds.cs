@@ -133,6 +133,8 @@ public static class StoredKinds
 
     public static readonly StoredKind<RouteSequence> RouteSequences = new(Table.RouteSequences, "route sequence");
 
+    public static readonly StoredKind<BuildRecord> Builds = new(Table.Builds, "build");
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -140,7 +142,7 @@ public static class StoredKinds
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
-        Problems, StackPathTables, TransactionParts, RouteSequences,
+        Problems, StackPathTables, TransactionParts, RouteSequences, Builds,
     ];
 
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];

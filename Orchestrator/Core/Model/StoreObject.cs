@@ -41,6 +41,7 @@ namespace Orchestrator.Core.Model;
 [Union(37, typeof(StackPathTable))]
 [Union(38, typeof(TransactionPart))]
 [Union(39, typeof(RouteSequence))]
+[Union(40, typeof(BuildRecord))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -121,6 +122,7 @@ public enum Table
     StackPathTables = 37, // the volumes and bind mounts of project paths
     TransactionParts = 38,
     RouteSequences = 39,
+    Builds = 40,
 }
 
 [MessagePackObject]

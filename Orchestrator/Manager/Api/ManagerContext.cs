@@ -60,6 +60,9 @@ public sealed record ManagerContext(
     /// <summary>The writes return to earlier specs.</summary>
     internal bool IsRollback { get; init; }
 
+    /// <summary>The images that a dry run takes from another stack, whose namespace may own them.</summary>
+    internal HashSet<string>? PromotedImages { get; init; }
+
     /// <summary>Single writes may leave a route unprotected: see <see cref="BypassAdmission"/>.</summary>
     internal bool SkipsRouteCheck { get; init; }
 

@@ -65,7 +65,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
                 {
                     PresentLayers = await images.CountPresentLayersAsync(localName, request.Layers, ct),
                     HasImage = await images.HasPushedAsync(localName, ct),
-                    HasContent = await images.HasContentAsync(localName, ct),
+                    HasContent = await images.HasContentAsync(localName, request.MayUseAnyContent, ct),
                 };
             case ImageOperation.Import:
                 if (!await images.ImportAsync(request, stream, HasSpace, ct))

@@ -89,15 +89,17 @@ public sealed class ImageStoreTests
     [TestCase("app:1", true, true)]
     [TestCase("app:1", false, false)]
     [TestCase("swarmnet-ns_red_app:1", true, false)]
-    public async Task An_empty_transfer_takes_only_a_shared_image_whose_ID_is_the_digest(string tag, bool isSame, bool isStored)
+    [TestCase("swarmnet-ns_red_app:1", true, true, true)]
+    public async Task An_empty_transfer_takes_only_a_permitted_image_whose_ID_is_the_digest(
+        string tag, bool isSame, bool isStored, bool usesAny = false)
     {
         var digest = $"sha256:{new string('a', 64)}";
         var json = $$"""{"Id":"{{(isSame ? digest : "sha256:b")}}","Os":"linux","Architecture":"arm64"}""";
         await using var engine = await FakeEngine.StartAsync(http => http.Json(json));
         using var client = engine.Client(time: _time);
         var (store, image) = (Store(client), $"{tag}@{PushedReference.Mark(digest)}");
-        Assert.That(await store.HasContentAsync(image, default), Is.EqualTo(isStored));
-        Assert.That(await store.ImportAsync(new() { Image = image, TaggedAt = 1 }, Stream.Null, _ => true, default), Is.EqualTo(isStored));
+        Assert.That(await store.HasContentAsync(image, usesAny, default), Is.EqualTo(isStored));
+        Assert.That(await store.ImportAsync(new() { Image = image, TaggedAt = 1, MayUseAnyContent = usesAny }, Stream.Null, _ => true, default), Is.EqualTo(isStored));
         Assert.That(store.Pushed.Select(pushed => pushed.Platform.Architecture), isStored ? Is.EqualTo(["arm64"]) : Is.Empty);
     }
 

@@ -89,7 +89,7 @@ internal static class ImageCommands
     }
 
     /// <summary>Fails before a long build or export if the cluster would refuse the push.</summary>
-    public static async Task RequireAccessAsync(Invocation cli, CancellationToken ct)
+    private static async Task RequireAccessAsync(Invocation cli, CancellationToken ct)
     {
         await cli.Api.ListPushedImagesAsync(ct);
         await cli.Api.RequireWritableAsync(ct);

@@ -171,7 +171,7 @@ internal static class RolloutCommands
         // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
         if (spec.Labels?.GetValueOrDefault(StackLabels.Image) is { } written
             && written == ImagePinning.StripDigest(image) && written != image && !ImageFlags.MayBePreloaded(spec))
-            await ImagePinning.PinAsync(cli, spec, isExplicit: false, auth: null, image, ct);
+            await ImagePinning.PinAsync(cli, spec, isExplicit: false, auth: null, image, ct, isOptional: true);
         await ServiceUpdateCalls.UpdateAsync(cli, workload.Service, rollback: false, auth: null, ct);
         cli.Out.WriteLine($"{workload.Name} restarted");
         return ExitCode.Ok;

@@ -53,14 +53,15 @@ internal static class ImagePinning
 
     /// <param name="isExplicit">whether the user specified the image; false resolves the current tag again</param>
     /// <param name="fallback">the current image, if it has the same tag; kept if the registry lookup fails</param>
-    /// <returns>false if the lookup failed, and the current image was kept</returns>
-    internal static async Task<bool> PinAsync(
-        Invocation cli, ServiceSpecDto spec, bool isExplicit, string? auth, string? fallback, CancellationToken ct)
+    /// <param name="isOptional">otherwise a failed lookup of a tag that came from the registry is an error</param>
+    internal static async Task PinAsync(
+        Invocation cli, ServiceSpecDto spec, bool isExplicit, string? auth, string? fallback, CancellationToken ct,
+        bool isOptional = false)
     {
         var container = spec.Container();
         var reference = isExplicit ? container.Image : StripDigest(container.Image);
         if (!ImageName.TryParse(reference, out var image) || image.Digest.Length > 0)
-            return true; // the path of a program that runs without a container, or already pinned by the user
+            return; // the path of a program that runs without a container, or already pinned by the user
         try
         {
             var found = await cli.Api.ResolveImageAsync(reference!, auth, ct);
@@ -75,23 +76,25 @@ internal static class ImagePinning
         catch (CliException e) when (e.Status is not (null or (int)HttpStatusCode.ServiceUnavailable))
         {
             var isDenied = e.Status is (int)HttpStatusCode.Unauthorized or (int)HttpStatusCode.Forbidden;
+            var hint = isDenied && auth is null
+                ? $"The registry may require credentials: run swarmnet login {image.Registry}, "
+                    + $"then use {ImageFlags.WithAuth}"
+                : null;
+            if (IsPinned(fallback) && !PushedReference.IsPushed(fallback!) && !isOptional)
+                throw new CliException(
+                    ExitCode.Failed, $"{reference} may have a newer image, but cannot be resolved: {e.Message}", hint,
+                    $"To keep the deployed image, add {ImageFlags.Resolve} {ImageFlags.Changed}");
             // The nodes may have credentials, stored with the service, to pull the image that the user specified.
-            var leavesTagToNodes = isDenied && isExplicit;
-            var keepsDigest = !leavesTagToNodes && IsPinned(fallback);
-            if (keepsDigest)
+            if (IsPinned(fallback) && !(isDenied && isExplicit))
             {
                 container.Image = fallback; // otherwise an unreachable registry would cause all tasks to be replaced
                 cli.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
             }
             else
                 LeaveUnpinned(cli, spec, isExplicit, reference, e);
-            if (isDenied && auth is null)
-                cli.Error.WriteLine(
-                    $"  The registry may require credentials: run swarmnet login {image.Registry}, "
-                    + $"then use {ImageFlags.WithAuth}");
-            return !keepsDigest;
+            if (hint is not null)
+                cli.Error.WriteLine($"  {hint}");
         }
-        return true;
     }
 
     private static bool IsPinned(string? image) => ImageName.TryParse(image, out var name) && name.Digest.Length > 0;

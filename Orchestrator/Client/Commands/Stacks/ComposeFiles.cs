@@ -33,21 +33,13 @@ internal static class ComposeFiles
     }
 
     /// <summary>Prints the warnings that the hint does not take, and throws all errors in one exception.</summary>
-    public static async Task<StackPlan> PlanAsync(
-        Invocation cli, InputFiles files, string stack, bool builds, ComposeHint hint, CancellationToken ct)
+    public static StackPlan Plan(Invocation cli, InputFiles files, string stack, bool builds, ComposeHint hint)
     {
         var input = InputOf(cli, files, stack) with { Profiles = [.. cli.List(Profiles)], Builds = builds };
-        try
-        {
-            var plan = await new DeployedBuilds(cli, input).PlanAsync(ct);
-            hint.IsEnabled = plan.Semantics == Semantics.Unstated;
-            Warn(cli, hint.Take(plan.Warnings));
-            return plan;
-        }
-        catch (ComposeException e)
-        {
-            throw Report(cli, e, areManifests: false);
-        }
+        var plan = Read(cli, () => StackPlanner.Plan(input), areManifests: false);
+        hint.IsEnabled = plan.Semantics == Semantics.Unstated;
+        Warn(cli, hint.Take(plan.Warnings));
+        return plan;
     }
 
     /// <inheritdoc cref="StackPlanner.Merge"/>

@@ -9,7 +9,7 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
 {
     public async Task<int> RunAsync(CancellationToken ct)
     {
-        await using var images = new StackBuild(cli, cli.IsOn(StackBuild.FlagName));
+        await using var images = new StackBuild(cli, deployment.IsDryRun);
         try
         {
             var (document, plan) = await DeployRetrier.WithFreshPlanAsync(() => SendAsync(images, ct));
@@ -25,12 +25,12 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
 
     private async Task<(DesiredStackDto, StackPlanDto)> SendAsync(StackBuild images, CancellationToken ct)
     {
-        var plan = await ComposeFiles.PlanAsync(
-            cli, files, deployment.Stack, cli.IsOn(StackBuild.FlagName), deployment.Hint, ct);
+        var plan = ComposeFiles.Plan(cli, files, deployment.Stack, cli.IsOn(StackBuild.FlagName), deployment.Hint);
         var only = StackDocument.NamedServices(cli, [plan]);
         var selected = only is null ? null : SelectedServices.Of(plan.Services.Select(service => service.Spec), only);
         var commit = ProjectCommit.ReadAsync(cli.Context, deployment.IsDryRun ? null : plan.Folder, ct);
-        await images.PrepareAsync(Selected(), ct);
+        if (cli.IsOn(StackBuild.FlagName))
+            await images.BuildAsync(Selected(), ct);
         var project = plan.ProjectPaths.IsEmpty ? null : await cli.Api.GetProjectStateAsync(plan.Name, ct);
         if (project is not null)
             plan = await StackPaths.ResolveMountsAsync(cli, plan, project, ct);
@@ -43,8 +43,9 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
                 Semantics.Unstated => null,
             },
             Only = only,
-            BuiltImages = images.Volumes,
+            BuiltImages = images.Images,
             BuildableImages = [.. plan.BuildableImages],
+            GeneratedImages = [.. plan.GeneratedImages],
             Basis = deployment.IsDryRun ? null : project?.Index,
             Commit = await commit, // before any folder is created in the project
             ProjectPaths = plan.ProjectPaths,

@@ -1,48 +1,72 @@
 using System.Collections.Concurrent;
+using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Commands.Stacks.Builds;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the images of a stack with the local Docker engine, and pushes those that the nodes lack.</summary>
-/// <remarks>In the cluster, an image's tag is its name in the Compose file, or the private name that
-/// <see cref="BuildNames"/> chooses.</remarks>
-/// <param name="builds">false skips building: services then only keep the images of earlier builds</param>
-internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
+/// <remarks>In the cluster, a build has a name that is private to its namespace.</remarks>
+/// <param name="isDryRun">nothing is to be pushed</param>
+internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposable
 {
     public const string FlagName = "--build";
 
-    /// <summary>The built images, keyed by their tags in the cluster.</summary>
+    /// <summary>The built images, keyed by their names in the files.</summary>
     private readonly ConcurrentDictionary<string, BuiltImage> _built = new(StringComparer.Ordinal);
 
-    /// <summary>The exports that are still to be pushed, by the same tags. Tags of one build share an export.</summary>
+    /// <summary>The exports that are still to be pushed, by name. Names of one build share an export.</summary>
     private readonly ConcurrentDictionary<string, LocalExport> _unpushed = new(StringComparer.Ordinal);
 
     private readonly ConcurrentQueue<LocalExport> _exports = new();
     private readonly LocalBuilds _localBuilds = new(cli);
+    private string _namespace = "";
 
     /// <inheritdoc cref="DesiredStackDto.BuiltImages"/>
-    public Dictionary<string, IReadOnlyList<string>> Volumes => _built.ToDictionary(
-        pair => $"{pair.Key}@{pair.Value.Digest}", IReadOnlyList<string> (pair) => pair.Value.Volumes);
+    public Dictionary<string, BuiltImageDto> Images => _built.ToDictionary(pair => pair.Key, pair => new BuiltImageDto
+    {
+        Digest = pair.Value.Digest,
+        Platform = new() { Os = pair.Value.Platform.Os, Architecture = pair.Value.Platform.NodeArchitecture },
+        Volumes = pair.Value.Volumes,
+    });
 
     public bool HasPushes => !_unpushed.IsEmpty;
 
-    /// <summary>Builds each image once, and writes the image references into the plan. Pushes nothing.</summary>
-    public async Task PrepareAsync(StackPlan plan, CancellationToken ct)
+    /// <summary>Builds each image once. Pushes nothing.</summary>
+    public async Task BuildAsync(StackPlan plan, CancellationToken ct)
     {
-        var privateNames = await BuildNames.ChooseAsync(cli, plan, ct);
-        foreach (var container in plan.Services.SelectMany(service => service.Spec.TaskTemplate.Containers()))
-            container.Image = privateNames.GetValueOrDefault(container.Image ?? "") ?? container.Image;
-        if (builds)
-            await BuildAllAsync(plan, privateNames, ct);
+        var services = plan.Services.Where(service => service.Build is not null).ToList();
+        if (services.Count == 0)
+        {
+            cli.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");
+            return;
+        }
+        // Only these can do without a push, which is what protects a new image from a prune.
+        var inUse = (await cli.Api.ListPushedImagesAsync(ct)).Where(image => image.InUse).ToList();
+        if (!isDryRun)
+        {
+            await cli.Api.RequireWritableAsync(ct);
+            _namespace = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Namespace;
+        }
+        var names = services.Select(service => service.Build!.Image).ToHashSet();
+        await _localBuilds.RunAsync(
+            from service in services
+            where !_built.ContainsKey(service.Build!.Image) // by an earlier plan
+            select (service.Key, service.Build!),
+            (group, localTag, image, token) =>
+                CollectAsync([.. group.Images.Where(names.Contains)], localTag, image, inUse, token),
+            ct);
+        if (_unpushed.Values.All(export => export.IsStarted)) // otherwise a push may still need an export
+            _localBuilds.RemoveTemporaryTags();
     }
 
     /// <summary>Points the cluster's tags to the new images, so call it only after validating the deployment.</summary>
     public async Task PushAsync(CancellationToken ct)
     {
         var pushes = _unpushed.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair =>
-            new ImagePush(cli, pair.Key, _built[pair.Key], pair.Value.ReadAsync) { IsBuild = true }).ToList();
+            new ImagePush(cli, TagOf(pair.Key), _built[pair.Key], pair.Value.ReadAsync) { IsBuild = true }).ToList();
         _unpushed.Clear(); // a deployment that is planned again does not push again
         // Check the other images before pushing the first, so that no tag changes if the manager rejects one.
         foreach (var push in pushes.Skip(1))
@@ -59,56 +83,30 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
         return _localBuilds.DisposeAsync();
     }
 
-    private async Task BuildAllAsync(StackPlan plan, Dictionary<string, string> privateNames, CancellationToken ct)
-    {
-        var services = plan.Services.Where(service => service.Build is not null).ToList();
-        if (services.Count == 0)
-        {
-            cli.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");
-            return;
-        }
-        await ImageCommands.RequireAccessAsync(cli, ct);
-        var tags = services.Select(service => service.Build!.Image).Distinct()
-            .ToDictionary(image => image, image => privateNames.GetValueOrDefault(image, image));
-        var inUse = await ImagesInUseAsync(ct);
-        await _localBuilds.RunAsync(
-            from service in services
-            where !_built.ContainsKey(tags[service.Build!.Image]) // by an earlier plan
-            select (service.Key, service.Build!),
-            (group, localTag, image, token) => CollectAsync(
-                [.. group.Images.Where(tags.ContainsKey).Select(name => tags[name])], localTag, image, inUse, token),
-            ct);
-        if (_unpushed.Values.All(export => export.IsStarted)) // otherwise a push may still need an export
-            _localBuilds.RemoveTemporaryTags();
-        foreach (var tag in tags.Values)
-            PinToDigestAndPlatform(plan, tag, _built[tag]);
-    }
+    private string TagOf(string name) => PrivateImages.NameOf(_namespace, name);
 
-    /// <summary>Queues a push for each tag that a node lacks, and exports the image if a node needs its data.</summary>
+    /// <summary>Queues a push for each image that a node lacks, and exports it if a node needs its data.</summary>
+    /// <param name="image">its digest is certain only if the cluster knows it</param>
     /// <returns>whether a push was queued</returns>
     private async Task<bool> CollectAsync(
-        List<string> tags, string localTag, BuiltImage? image, HashSet<string> inUse, CancellationToken ct)
+        List<string> names, string localTag, BuiltImage? image, List<PushedImageDto> inUse, CancellationToken ct)
     {
         var export = new LocalExport(cli, localTag);
         _exports.Enqueue(export);
-        foreach (var tag in tags)
+        var used = inUse.FindAll(one => one.Digest == image?.Digest);
+        foreach (var name in names)
         {
-            var nodes = image is null ? [] : await ProbeAsync(tag, image, ct);
-            var isCurrent = nodes.Count > 0 && nodes.TrueForAll(node => node.IsCurrent == true)
-                && inUse.Contains($"{ImageSource.TagOf(tag)}@{image!.Digest}");
+            var nodes = image is null || isDryRun ? [] : await ProbeAsync(TagOf(name), image, ct);
+            var isCurrent = isDryRun
+                ? used.Count > 0
+                : nodes.Count > 0 && nodes.TrueForAll(node => node.IsCurrent == true)
+                    && used.Exists(one => one.Name == TagOf(name));
             var needsData = !isCurrent && (nodes.Count == 0 || nodes.Exists(node => node.HasContent != true));
-            _built[tag] = needsData ? BuiltImage.Of((await export.ReadAsync(ct)).Image.Config) : image!;
-            if (!isCurrent)
-                _unpushed[tag] = export;
+            _built[name] = needsData ? BuiltImage.Of((await export.ReadAsync(ct)).Image.Config) : image!;
+            if (!isCurrent && !isDryRun)
+                _unpushed[name] = export;
         }
-        return tags.Exists(_unpushed.ContainsKey);
-    }
-
-    /// <summary>Only these can do without a push, which is what protects a new image from a prune.</summary>
-    private async Task<HashSet<string>> ImagesInUseAsync(CancellationToken ct)
-    {
-        var images = await OptionalCall.TryAsync(() => cli.Api.ListPushedImagesAsync(ct), e => e.Status == 403);
-        return [.. (images ?? []).Where(image => image.InUse).Select(image => $"{image.Name}@{image.Digest}")];
+        return names.Exists(_unpushed.ContainsKey);
     }
 
     /// <summary>The nodes that can take the image. The request has no layers, so that no node searches them.</summary>
@@ -123,20 +121,5 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
             },
             ct);
         return [.. plan.Nodes.Where(node => node.Skipped is null)];
-    }
-
-    private static void PinToDigestAndPlatform(StackPlan plan, string tag, BuiltImage image)
-    {
-        foreach (var task in plan.Services.Select(service => service.Spec.TaskTemplate!))
-        {
-            if (task.ContainerSpec!.Image == tag)
-            {
-                task.Placement ??= new PlacementDto();
-                task.Placement.Platforms ??=
-                    [new PlatformDto { Os = image.Platform.Os, Architecture = image.Platform.NodeArchitecture }];
-            }
-            foreach (var container in task.Containers().Where(container => container.Image == tag))
-                container.Image = $"{tag}@{image.Digest}";
-        }
     }
 }

@@ -6,6 +6,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class StackDeploy
 {
     public const string Prune = "--prune";
+    public const string ImagesFrom = "--images-from";
     public const string DryRun = "--dry-run";
 
     private static ArgumentSyntax Arguments => ArgumentSyntax.AtLeast(1, "STACK [SERVICE...]");
@@ -18,6 +19,7 @@ internal static class StackDeploy
         [
             "swarmnet stack deploy shop", "swarmnet stack deploy -c compose.yml -c production.yml --prune shop",
             "swarmnet stack deploy --dry-run shop", "swarmnet stack deploy --build shop worker",
+            "swarmnet stack deploy -n production --images-from staging/shop shop",
             "swarmnet stack deploy -c manifests/ shop", "helm template shop ./chart | swarmnet stack deploy -c - shop",
         ],
         Usage = Arguments,
@@ -49,6 +51,7 @@ internal static class StackDeploy
         ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag,
         Flag.Switch(Prune, "Remove the stack's services and backup policies that are not in the files; with manifests, "
             + "also secrets and configs"),
+        Flag.Text(ImagesFrom, "Take the images that run in another stack, without a build", "namespace/stack"),
         .. StackDocument.ImageOptions(), SpecChanges.ShowValuesFlag,
     ];
 
@@ -62,6 +65,8 @@ internal static class StackDeploy
     {
         if (cli.Arguments.Count > 1 && cli.IsOn(Prune))
             throw CliException.Usage($"{Prune} applies only to a whole stack: omit it, or the names of the services");
+        if (cli.IsGiven(ImagesFrom) && cli.IsOn(StackBuild.FlagName))
+            throw CliException.Usage($"{ImagesFrom} and {StackBuild.FlagName} are mutually exclusive");
         var (deployment, files) = (new StackDeployment(cli, isDryRun), ComposeFiles.Of(cli));
         return ManifestFiles.AreManifests(files)
             ? new ManifestStack(cli, files, deployment).RunAsync(ct)

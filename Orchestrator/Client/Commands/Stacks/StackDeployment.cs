@@ -30,6 +30,7 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
         var flagged = document with
         {
             Prune = cli.IsOn(StackDeploy.Prune),
+            ImagesFrom = cli.Text(StackDeploy.ImagesFrom),
             Placement = isDryRun && !isPreview,
             ShowValues = cli.IsOn(SpecChanges.ShowValues),
         };

@@ -24,17 +24,6 @@ internal static class StackHistoryClient
             ApiQuery.With(PathOf(stack, "/deployment"), ("revision", Text(revision))),
             () => DeploymentJson.Wire.DeploymentStatusDto, ct);
 
-    public static Task<IReadOnlyList<DeployedImageDto>> ListDeployedImagesAsync(
-        this ApiClient api, string stack, CancellationToken ct) =>
-        api.GetAsync(PathOf(stack, "/images"), () => DeploymentJson.Wire.IReadOnlyListDeployedImageDto, ct);
-
-    /// <summary>Lists the deployed images, with a new image for this tag if the tag has changed.</summary>
-    public static Task<IReadOnlyList<DeployedImageDto>> ResolveBuiltTagAsync(
-        this ApiClient api, string stack, string tag, bool always, string? registryAuth, CancellationToken ct) =>
-        api.GetAsync(
-            ApiQuery.With(PathOf(stack, "/images"), ("resolve", tag), ("always", always ? "1" : null)), registryAuth,
-            () => DeploymentJson.Wire.IReadOnlyListDeployedImageDto, ct);
-
     public static Task<StackRollbackDto> RollBackStackAsync(
         this ApiClient api, string stack, ulong revision, string? login, CancellationToken ct) =>
         api.PostAsync(

@@ -41,22 +41,21 @@ internal static class ServiceContainer
         };
     }
 
-    /// <summary>The generated image name of a service without <c>image</c>; null if there is no such build.</summary>
+    /// <summary>The generated image name of a service without <c>image</c>; null if it has no build section.</summary>
     private static string? BuiltName(string key, Section service, Stack stack)
     {
         var name = stack.Naming.NameOf(key).ToLowerInvariant();
         if (!service.Has("build"))
             return null;
-        var tag = $"{name}:latest";
-        return stack.Builds || stack.IsBuildDeployed(tag) || (stack.IsCompose && stack.IsBuildLeft(tag)) ? name : null;
+        stack.GeneratedImages.Add($"{name}:latest");
+        return name;
     }
 
     public static string? Image(string key, Section service, Stack stack)
     {
         if ((service.Text("image") ?? BuiltName(key, service, stack)) is not { Length: > 0 } text)
         {
-            service.Error("no image is specified: " + (service.Has("build")
-                ? "use stack deploy --build, or set image to the name of the built image" : "add image: NAME:TAG"));
+            service.Error("no image is specified: add image: NAME:TAG");
             return null;
         }
         // An absolute path names a host program, for nodes that run processes instead of containers.

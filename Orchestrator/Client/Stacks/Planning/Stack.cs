@@ -27,9 +27,7 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
 
     public bool Builds { get; init; }
 
-    public required Func<string, bool> IsBuildDeployed { get; init; }
-
-    public required Func<string, bool> IsBuildLeft { get; init; }
+    public HashSet<string> GeneratedImages { get; } = new(StringComparer.Ordinal);
 
     public HashSet<string> BuildableImages { get; } = new(StringComparer.Ordinal);
 

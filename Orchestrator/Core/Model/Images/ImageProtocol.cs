@@ -25,6 +25,9 @@ public sealed record ImageStreamRequest : StreamRequest
 
     /// <summary>Set if <see cref="Image"/> is a registry image that nodes copy to each other: its local tag.</summary>
     [Key(7)] public string PeerTag { get; init; } = "";
+
+    /// <summary>The sender may push any image, so it need not prove that it has the data of a private one.</summary>
+    [Key(8)] public bool MayUseAnyContent { get; init; }
 }
 
 public enum ImageOperation

@@ -47,7 +47,7 @@ public sealed record StackRevision : StoreObject, INamespaced
 
     [Key(16)] public ImmutableArray<string> BuiltImages { get; init; } = [];
 
-    /// <summary>One for each tag that the services name and that the stack has built.</summary>
+    /// <summary>Only older revisions have them: see <see cref="BuildRecord"/>.</summary>
     [Key(17)] public ImmutableArray<TagBaseline> TagBaselines { get; init; } = [];
 
     /// <summary>The project's commit; for a rollback, that of its target. Null if unknown.</summary>

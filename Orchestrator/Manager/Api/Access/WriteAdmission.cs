@@ -25,7 +25,7 @@ internal static class WriteAdmission
     {
         manager.Audit?.OnProposal(state, changes);
         changes = ServicePrivileges.Admit(manager, state, changes);
-        ImagePolicy.Admit(state, changes);
+        ImagePolicy.Admit(manager, state, changes);
         AppliedObjectAdmission.Admit(manager.Caller, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         NetworkPolicyChecks.Admit(state, changes);

@@ -33,7 +33,7 @@ internal sealed class DeploymentCommit
 
     public DryRunCluster DryRun { get; }
 
-    /// <summary>If null, the baselines of built tags are estimated from the revision's time.</summary>
+    /// <summary>If null, no builds are recorded.</summary>
     public BuiltTagLookup? Tags { get; init; }
 
     /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
@@ -167,7 +167,7 @@ internal sealed class DeploymentCommit
             },
         };
         if (Tags is not null)
-            revision = revision with { TagBaselines = await Tags.NewBaselinesAsync(context.State, revision, ct) };
+            DryRun.Apply(await Tags.RecordAsync(context.State, revision, ct));
         var (number, changes) = DeploymentLifecycle.Start(context, revision, oneShots.ChangesRuns);
         // The transaction fails if the namespace changes or is removed concurrently.
         var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);

@@ -16,7 +16,7 @@ internal sealed class DryRunCluster : IProposer
         _store.Reset(Start = real.Store.Current);
         Manager = real with
         {
-            Store = _store, IsDryRun = true, IsSubmission = isSubmission, Audit = null,
+            Store = _store, IsDryRun = true, IsSubmission = isSubmission, Audit = null, PromotedImages = [],
             Proposer = new FormatGuard(_store, this),
             QuotaWrites = new(StringComparer.Ordinal), // separate quota locks, so that real writes do not wait
         };

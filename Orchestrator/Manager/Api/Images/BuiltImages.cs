@@ -12,10 +12,12 @@ internal static class BuiltImages
 {
     private static readonly Permission PushAny = new(Verb.Create, "image");
 
+    public static bool MayPushAny(ManagerContext manager) => manager.Caller.Has(PushAny);
+
     /// <summary>A caller without the cluster-wide permission may push only its namespace's private images.</summary>
     public static void RequirePush(ManagerContext manager, ImageName image)
     {
-        if (manager.Caller.Has(PushAny))
+        if (MayPushAny(manager))
             return;
         var (state, ns) = (manager.State, manager.Caller.Namespace);
         if (PrivateImages.OwnerOf(image.Text) != ns)
@@ -36,7 +38,8 @@ internal static class BuiltImages
     public static void RequireUnsharedTag(StateSnapshot state, string ns, ImageName built)
     {
         var tag = PushedReference.TagOf(built);
-        if (ImageCatalog.Resolve(state, built.WithoutDigest)?.Name.Digest == built.Digest
+        if (PrivateImages.OwnerOf(tag) is not null // another namespace has only the versions that it was given
+            || ImageCatalog.Resolve(state, built.WithoutDigest)?.Name.Digest == built.Digest
             || !state.AllNamespaces.Services.Values.Any(other => other.Namespace != ns && Uses(other.Spec, tag).Any()))
             return;
         throw ApiException.Conflict(
@@ -47,7 +50,7 @@ internal static class BuiltImages
 
     /// <summary>A service with host or API access gets a private image by its shared tag only if that image is trusted.
     /// Any deployer can push one, so it is trusted only once a user who may mount host paths has deployed it.</summary>
-    public static void RequireTrusted(StateSnapshot state, ServiceSpec spec, ImageName shared, ImageName privateImage)
+    public static void RequireTrusted(StateSnapshot state, ServiceSpec spec, ImageName shared, string privateImage)
     {
         // A service that shares the network or volumes of another service counts as having its access.
         var hasAccess = HostPermissions.Of(spec, state, apiPort: null).Any()
@@ -55,14 +58,14 @@ internal static class BuiltImages
         var trustedImages = state.Revisions.Values
             .Where(revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             .SelectMany(revision => revision.Spec.Template.AllImages());
-        if (hasAccess && !trustedImages.Contains(privateImage.Text))
+        if (hasAccess && !trustedImages.Contains(privateImage))
             throw ApiException.Conflict($"image {shared.WithoutDigest.Text} is a build of this namespace, which "
                 + "no user with host permissions has deployed. To give it this service's access, specify it as "
-                + privateImage.WithoutDigest.Text);
+                + $"{privateImage.Split('@')[0]}. For the registry's image, run swarmnet image untag first");
     }
 
     /// <summary>The images of the spec that have this tag, pinned or not.</summary>
-    public static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)
+    private static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)
     {
         foreach (var image in spec.Template.AllImages())
             if (ImageName.TryParse(image, out var name) && (name.Tag.Length > 0 || name.Digest.Length == 0)

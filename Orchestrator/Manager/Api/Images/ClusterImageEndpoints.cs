@@ -30,8 +30,10 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         routes.MapPost(Root + "/plan", PlanAsync).Requires(Verb.Plan, "image");
         routes.MapPost(Root + "/push", PushAsync).Requires(Verb.Create, "image");
         // The same push with a permission that a namespace's roles can grant. It covers only private images.
-        routes.MapPost(BuiltRoot + "/plan", PlanAsync).Requires(Verb.Plan, "built-image");
-        routes.MapPost(BuiltRoot + "/push", PushAsync).Requires(Verb.Create, "built-image");
+        routes.MapPost(BuiltRoot + "/plan", PlanAsync).Requires(Verb.Plan, "built-image")
+            .OrAnyOf([new(Verb.Plan, "image")]);
+        routes.MapPost(BuiltRoot + "/push", PushAsync).Requires(Verb.Create, "built-image")
+            .OrAnyOf([new(Verb.Create, "image")]);
         routes.MapPost(Root + "/untag", UntagAsync).Requires(Verb.Delete, "image");
         routes.MapPost(Root + "/prune", PruneAsync).Requires(Verb.Prune, "image");
     }
@@ -89,6 +91,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var probe = new ImageStreamRequest
         {
             Operation = ImageOperation.Probe, Image = name.Text, Layers = [.. layers],
+            MayUseAnyContent = BuiltImages.MayPushAny(manager),
         };
         var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
         var plan = new ImagePushPlanDto
@@ -128,7 +131,8 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var origin = http.Argument("origin");
         if (origin is not ("" or TagOrigins.Build or TagOrigins.Push))
             throw ApiException.Bad($"origin: expected {TagOrigins.Build} or {TagOrigins.Push}");
-        var import = ImageCatalog.ImportRequest(manager.State, name, (long)time, origin);
+        var import = ImageCatalog.ImportRequest(manager.State, name, (long)time, origin)
+            with { MayUseAnyContent = BuiltImages.MayPushAny(manager) };
         var reply = ImageCatalog.SkipReason(node) is { } reason
             ? new ImageReply { Error = reason }
             : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
@@ -148,23 +152,26 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
             throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
-        var tag = PushedReference.TagOf(GeneratedTags.PrivateImageFor(manager.State, name) ?? name);
-        var nodes = ImageCatalog.Copies(manager.State).Where(IsTagged).Select(copy => copy.Node)
-            .DistinctBy(node => node.Id).ToList();
-        if (nodes.Count == 0)
-            throw ApiException.Missing($"no pushed image has the tag {tag}");
-        var request = new ImageStreamRequest { Operation = ImageOperation.Untag, Image = tag };
-        var results = await OnEachAsync(nodes, ImageCatalog.SkipReason, UntagOnAsync, http.RequestAborted);
-        if (results.Any(result => result.Skipped is not null))
+        var tagged = new ImageTag(manager.State.In(manager.Namespace), name).Copies.FindAll(IsTagged);
+        if (tagged.Count == 0)
+            throw ApiException.Missing($"no pushed image has the tag {PushedReference.TagOf(name)}");
+        List<NodeImageResultDto> results = [];
+        foreach (var tag in tagged.GroupBy(copy => copy.Tag, copy => copy.Node)) // the push, and the namespace's build
+            results.AddRange(await OnEachAsync(
+                [.. tag.DistinctBy(node => node.Id)], ImageCatalog.SkipReason,
+                (node, ct) => UntagOnAsync(node, tag.Key, ct), http.RequestAborted));
+        if (results.Exists(result => result.Skipped is not null))
             AuditTarget.Fail(http); // the skipped node keeps the tag
         await RespondAsync(http, results);
 
-        bool IsTagged(ImageCopy copy) => copy.Image.TaggedAt > 0 && copy.Tag == tag;
+        static bool IsTagged(ImageCopy copy) => copy.Image.TaggedAt > 0;
 
-        async Task<ImageReply> UntagOnAsync(Node node, CancellationToken ct)
+        async Task<ImageReply> UntagOnAsync(Node node, string tag, CancellationToken ct)
         {
+            var request = new ImageStreamRequest { Operation = ImageOperation.Untag, Image = tag };
             var reply = await NodesOf(manager).RequestAsync(node.Id, request, ct);
-            return await WaitForReportAsync(manager, node.Id, reply, copies => !copies.Any(IsTagged), ct);
+            return await WaitForReportAsync(
+                manager, node.Id, reply, copies => !copies.Exists(copy => IsTagged(copy) && copy.Tag == tag), ct);
         }
     }
 

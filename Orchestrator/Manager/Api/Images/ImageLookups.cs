@@ -12,6 +12,7 @@ namespace Orchestrator.Manager.Api.Images;
 internal sealed class ImageLookups(ApiContext context)
 {
     private const int MaxEngines = 10;
+    private const string ConfigType = "application/vnd.oci.image.config.v1+json";
 
     private readonly ConcurrentDictionary<(string Namespace, string Name, string? Auth), Task<RegistryImage>> _tags =
         [];
@@ -20,14 +21,36 @@ internal sealed class ImageLookups(ApiContext context)
     public static bool RunsContainers(StateSnapshot state) =>
         state.Nodes.Values.Any(node => node.Description.RunsContainers);
 
-    /// <summary>A tag that was pushed to the nodes takes precedence.</summary>
+    /// <summary>A push or a build of the tag takes precedence.</summary>
     public async Task<RegistryImage> ResolveAsync(
         ManagerContext manager, string name, string? auth, CancellationToken ct)
     {
         var image = AllowedImage(manager, name);
-        return GeneratedTags.Find(manager.State, image) ?? await _tags.GetOrAdd(
-            (manager.Namespace, name, auth),
-            _ => MapErrorsAsync(context.Registries.FindAsync(image, CredentialsFor(manager, image, auth), ct)));
+        return new ImageTag(manager.State, image).Resolve() is { } copy
+            ? new(ConfigType, copy.Name.Digest, copy.Image.Size) { Platforms = [copy.Platform] }
+            : await MapErrorsAsync(FindAsync(manager, image, auth, ct));
+    }
+
+    /// <summary>If the lookup fails, the service keeps its image with this tag, or gets the tag unpinned.</summary>
+    /// <param name="stored">null for a new service</param>
+    /// <exception cref="ApiException">a node might then run another stack's build</exception>
+    public async Task<ResolvedImage> InRegistryAsync(
+        ManagerContext manager, TagUse use, string? auth, ServiceSpec? stored, CancellationToken ct)
+    {
+        try
+        {
+            var found = await FindAsync(manager, AllowedImage(manager, use.Name.Text), auth, ct);
+            return ResolvedImage.Of(use.Name.PinnedTo(found.Digest), found.Platforms);
+        }
+        catch (Exception e) when (e is RegistryException or ApiException)
+        {
+            var tag = new ImageTag(manager.State, use.Name, stored);
+            if (tag.Current is { } current)
+                return new(current, stored!.Template.Placement?.Platforms ?? []) { Error = e };
+            return new ImageTag(manager.State, use.Name).Resolve() is null
+                ? new(use.Name.Text, []) { Error = e }
+                : throw ApiException.Conflict(tag.DescribeRefusedBuild());
+        }
     }
 
     /// <summary>The paths of an image's <c>VOLUME</c> instructions. Nodes come first, as tasks may use their copy.
@@ -52,13 +75,18 @@ internal sealed class ImageLookups(ApiContext context)
         }
     }
 
+    private Task<RegistryImage> FindAsync(
+        ManagerContext manager, ImageName image, string? auth, CancellationToken ct) =>
+        _tags.GetOrAdd(
+            (manager.Namespace, image.Text, auth),
+            _ => context.Registries.FindAsync(image, CredentialsFor(manager, image, auth), ct));
+
     private async Task<IReadOnlyList<string>> FindVolumesAsync(
         ManagerContext manager, string text, string? auth, CancellationToken ct)
     {
         var image = AllowedImage(manager, text);
-        var name = GeneratedTags.Find(manager.State, image) is { } pushed && image.Digest.Length == 0
-            ? (GeneratedTags.PrivateImageFor(manager.State, image) ?? image).PinnedTo(pushed.Digest)
-            : image.Text;
+        var tag = new ImageTag(manager.State, image);
+        var name = tag.Resolve() is { } pushed ? tag.NameOf(pushed) : image.Text;
         // A node may not have reported the image yet.
         var engines = DeclaredVolumes.LikelyEngines(context, manager, name).Concat(
             context.Engines.OfCluster(manager).Engines.Where(engine => !engine.IsUnresponsive).Take(MaxEngines));
@@ -80,7 +108,7 @@ internal sealed class ImageLookups(ApiContext context)
         if (!ImageName.TryParse(name, out var image))
             throw ApiException.Bad(
                 $"invalid reference format: '{name}' is not a valid name for an image in a registry");
-        ImagePolicy.Require(manager.State, manager.Caller.Namespace, image.Text);
+        ImagePolicy.Require(manager, manager.State.In(manager.Namespace), image.Text);
         return image;
     }
 

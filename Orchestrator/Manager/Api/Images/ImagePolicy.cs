@@ -1,4 +1,5 @@
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Safety;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
@@ -23,26 +24,26 @@ internal static class ImagePolicy
     }
 
     /// <summary>Checks only changed images, so a service can still be updated after the allowlist changes.</summary>
-    public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
+    public static void Admit(ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
         foreach (var change in changes)
             if (change.Value is Service service)
-                AdmitChanged(state, state.Service(service.Id)?.Spec.Template, service.Spec);
+                AdmitChanged(manager, state, state.Service(service.Id)?.Spec.Template, service.Spec);
     }
 
-    private static void AdmitChanged(StateSnapshot state, TaskTemplate? old, ServiceSpec next)
+    private static void AdmitChanged(ManagerContext manager, StateSnapshot state, TaskTemplate? old, ServiceSpec next)
     {
         if (next.Template.Container.Image != old?.Container.Image)
-            AdmitImage(state, next, next.Template.Container.Image);
+            AdmitImage(manager, state, next, next.Template.Container.Image);
         foreach (var podContainer in next.Template.PodContainers())
             if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
-                AdmitImage(state, next, podContainer.Container.Image);
+                AdmitImage(manager, state, next, podContainer.Container.Image);
     }
 
-    private static void AdmitImage(StateSnapshot state, ServiceSpec spec, string image)
+    private static void AdmitImage(ManagerContext manager, StateSnapshot state, ServiceSpec spec, string image)
     {
         var ns = Namespaces.FromStored(spec.Namespace);
-        Require(state, ns, image);
+        Require(manager, state.In(spec.Namespace), image);
         // An engine finds an image by any prefix of its ID, which would bypass the check of the owner above. Only a
         // restricted author, such as a deployer, is checked. Such an author leaves this restriction in the spec.
         var hasRestrictedAuthor = spec.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime);
@@ -55,16 +56,22 @@ internal static class ImagePolicy
     private static bool HasPrivateImagesOutside(StateSnapshot state, string ns) =>
         ImageCatalog.Copies(state).Any(copy => PrivateImages.OwnerOf(copy.Image.Reference) is { } owner && owner != ns);
 
-    /// <param name="ns">the name of the namespace that is to run the image</param>
-    public static void Require(StateSnapshot state, string ns, string image)
+    /// <param name="state">the view of the namespace that is to run the image</param>
+    public static void Require(ManagerContext manager, StateSnapshot state, string image)
     {
-        var owner = PrivateImages.OwnerOf(image);
+        var (owner, ns) = (PrivateImages.OwnerOf(image), Namespaces.FromStored(state.Scope!));
         if (owner is null)
             Require(state, image);
-        else if (owner != ns)
+        else if (owner != ns && manager.PromotedImages?.Contains(image) != true && !WasPromoted(state, image))
             throw ApiException.Forbidden($"image {image} is private to namespace {owner}: build it in namespace "
-                + $"{ns}, or share it through a registry");
+                + $"{ns}, or take it with stack deploy --images-from {owner}/STACK");
     }
+
+    /// <summary>A namespace may use a version of another one's image for as long as its records have it.</summary>
+    private static bool WasPromoted(StateSnapshot state, string image) => ImageName.IsImmutable(image)
+        && state.All(StoredKinds.Builds).Values.Select(record => record.Image)
+            .Concat(new InUse(state).Images().Select(use => use.Image))
+            .Any(used => PushedReference.EngineNameOf(used) == PushedReference.EngineNameOf(image));
 
     public static void Require(StateSnapshot state, string image)
     {

@@ -34,7 +34,10 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
         var response = new ServiceHookAnswerDto
         {
-            Service = service.Spec.Name, Image = found.Image, Changed = found.Image != before, Warning = found.Warning,
+            Service = service.Spec.Name, Image = found.Image, Changed = found.Image != before,
+            Warning = found.Error is not { } error ? null
+                : ImageName.IsImmutable(found.Image) ? $"{desired.Text} keeps its previous digest: {error.Message}"
+                : $"{desired.Text} is not pinned: {error.Message}. Each node resolves the tag itself",
         };
         if (!response.Changed)
             return response;
@@ -45,7 +48,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             ct);
         return warnings is null ? null : response with
         {
-            Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(found.Warning).OfType<string>().Distinct())),
+            Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(response.Warning).OfType<string>().Distinct())),
             OneShots = OneShotMapper.ToDtos(verdicts),
         };
     }
@@ -53,7 +56,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     /// <summary>The one-shots that the service awaits and that have its image get the new image too.</summary>
     /// <returns>warnings; null if the service no longer has the image <paramref name="before"/></returns>
     private static async Task<List<string>?> WriteAsync(
-        ManagerContext target, DeployWebhook webhook, string before, Resolved found, CancellationToken ct)
+        ManagerContext target, DeployWebhook webhook, string before, ResolvedImage found, CancellationToken ct)
     {
         var (state, author) = (target.State, $"hook {webhook.Id}");
         if (state.Service(webhook.ServiceId) is not { } service || service.Spec.Template.Container.Image != before)
@@ -102,8 +105,10 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         if (!manager.State.Nodes.Values.Any(node => node.Description.RunsContainers)
             || !ImageName.TryParse(text, out var current))
             throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
+        var stored = current;
+        current = PlainNameOf(manager.State, spec, stored);
         if (image.Length > 0)
-            return InSameRepository(spec.Namespace, current, tag, image);
+            return InSameRepository(stored, current, tag, image);
         if (tag.Length > 0)
             return ImageName.TryParse($"{current.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
                 ? tagged
@@ -113,61 +118,70 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             : current.WithoutDigest;
     }
 
-    private static ImageName InSameRepository(string ns, ImageName current, string tag, string image)
+    /// <summary>A build is stored under a private name. Its record has the tag, which a push or a registry may set too.
+    /// </summary>
+    public static ImageName PlainNameOf(StateSnapshot state, ServiceSpec spec, ImageName stored)
+    {
+        var record = state.All(StoredKinds.Builds).Values
+            .Where(one => PrivateImages.OwnerOf(one.Image) is not null
+                && PrivateImages.RepositoryOf(one.Image) == PrivateImages.RepositoryOf(stored.Text))
+            .MinBy(one => (one.Tag != DeployedImages.TagOf(spec), !HasStoredTag(one)));
+        if (!ImageName.TryParse(record?.Tag, out var plain))
+            return stored;
+        return HasStoredTag(record!) ? plain : plain with { Tag = stored.Tag, Digest = stored.Digest };
+
+        bool HasStoredTag(BuildRecord one) => ImageName.NamesOf(one.Image)[1] == PushedReference.TagOf(stored);
+    }
+
+    private ImageName InSameRepository(ImageName stored, ImageName plain, string tag, string image)
     {
         if (tag.Length > 0)
             throw ApiException.Bad("tag and image are mutually exclusive");
         if (!ImageName.TryParse(image, out var other))
             throw ApiException.Bad($"image: '{image}' is not a valid image name");
-        // A stack's built image, such as shop_web, is stored under a name that is private to the namespace.
-        if (GeneratedTags.PrivateNameOf(ns, other) is { } privateName && privateName.Path == current.Path)
-            other = privateName;
-        return other.Registry == current.Registry && other.Path == current.Path ? other : throw ApiException.Bad(
-            $"image: '{image}' is not in {current.Name}, the only repository that this webhook accepts");
+        var (repository, own) = (PrivateImages.RepositoryOf(image), PrivateImages.RepositoryOf(stored.Text));
+        return repository == own || (other.Registry, other.Path) == (plain.Registry, plain.Path)
+            || PrivateImages.RepositoryOf(new ImageTag(manager.State, other).PrivateText) == own
+                ? other
+                : throw ApiException.Bad(
+                    $"image: '{image}' is not in {plain.Name}, the only repository that this webhook accepts");
     }
 
     /// <param name="isExplicit">a tag was given, so it may stay unpinned for each node to resolve</param>
-    private async Task<Resolved> ResolveAsync(
+    /// <returns>an image with an error is unpinned, or a build whose registry did not respond</returns>
+    private async Task<ResolvedImage> ResolveAsync(
         Service service, ImageName desired, bool isExplicit, CancellationToken ct)
     {
-        var pushed = GeneratedTags.Find(manager.State, desired); // a stack's build, pushed directly to the nodes
-        // Images preloaded on the nodes cannot be found by a registry digest.
-        var isPreloaded = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
-        if (isPreloaded && !isExplicit)
-            throw ApiException.Conflict($"the nodes do not query a registry for service {service.Spec.Name} (label "
+        if (desired.Digest.Length > 0)
+            return new(desired.Text, []);
+        var state = manager.State.In(service.Namespace);
+        var login = RegistryCredentials.Read(PullCredentials.For(state, service, desired.Text));
+        var use = new TagUse(desired, service.Spec.Name, service.Spec.Labels) { Login = login, IsExplicit = true };
+        var found = await new BuiltTagLookup(registries, manager.Time).ResolveAsync(state, use, service.Spec, ct);
+        if (found is { IsUncertain: true, Error: { } error })
+            throw NotUpdated(error);
+        if (found is not null)
+            return found with { Image = new ImageTag(state, desired, service.Spec).AsRequested(found.Image) };
+        if (!use.Pulls)
+            return isExplicit ? new(desired.Text, []) : throw ApiException.Conflict(
+                $"the nodes do not query a registry for service {service.Spec.Name} (label "
                 + $"{ServiceOptions.Pull.Label}): specify a tag with ?tag=…");
-        if (isPreloaded || desired.Digest.Length > 0)
-            return new Resolved(desired.Text);
-        var header = PullCredentials.For(manager.State, service, desired.Text);
         try
         {
-            var image = pushed ?? await registries.FindAsync(desired, RegistryCredentials.Read(header), ct);
-            return new Resolved(desired.PinnedTo(image.Digest))
-            {
-                Platforms =
-                [
-                    .. image.Platforms.Select(platform => new Platform
-                    {
-                        Os = platform.Os, Architecture = platform.NodeArchitecture ?? "",
-                    }).Distinct(),
-                ],
-            };
-        }
-        catch (RegistryException e) when (isExplicit && e.Status is 401 or 403)
-        {
-            return new Resolved(desired.Text)
-            {
-                Warning = $"{desired.Text} is not pinned: {e.Message}. Each node resolves the tag itself",
-            };
+            var image = await registries.FindAsync(desired, login, ct);
+            return ResolvedImage.Of(desired.PinnedTo(image.Digest), image.Platforms);
         }
         catch (RegistryException e)
         {
-            throw new ApiException(502, $"service {service.Spec.Name} was not updated: {e.Message}");
+            return isExplicit && e.Status is 401 or 403 ? new(desired.Text, []) { Error = e } : throw NotUpdated(e);
         }
+
+        ApiException NotUpdated(Exception cause) =>
+            new(502, $"service {service.Spec.Name} was not updated: {cause.Message}");
     }
 
     /// <summary>Also updates other containers that use the main container's image, such as a migration.</summary>
-    private static ServiceSpec WithImage(ServiceSpec spec, Resolved found)
+    private static ServiceSpec WithImage(ServiceSpec spec, ResolvedImage found)
     {
         var before = spec.Template.Container.Image;
         var template = spec.Template.MapContainers(container =>
@@ -191,13 +205,5 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             return stored;
         var common = stored.Intersect(found).ToImmutableArray();
         return common.IsEmpty ? found : common;
-    }
-
-    private sealed record Resolved(string Image)
-    {
-        /// <summary>Empty if no platform restriction is known.</summary>
-        public ImmutableArray<Platform> Platforms { get; init; } = [];
-
-        public string? Warning { get; init; }
     }
 }

@@ -85,6 +85,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var services = new ServiceOperations(context.RequireManager(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        await RequestedTags.ResolveAsync(context, http, body, stored: null);
         var dto = await services.CreateAsync(
             body, RegistryHeader.Text(http), http.Flag("mayFinish"), http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceCreateResponseDto);
@@ -96,6 +97,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
         var options = ServiceUpdateOptions.Parse(http.Argument, RegistryHeader.Text(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        await RequestedTags.ResolveAsync(
+            context, http, body, Lookups.Service(context.RequireManager(http).State, target.Name).Spec);
         var warnings = await services.UpdateAsync(target, body, options, http.RequestAborted);
         var dto = new ServiceUpdateResponseDto { Warnings = Wire.OrNull([.. warnings]) };
         await Respond.JsonAsync(http, dto, WireJson.Default.ServiceUpdateResponseDto);

@@ -74,7 +74,7 @@ internal static class ServiceWrites
         SpecValidator.Check(spec);
         spec = CreatedSources.Allow(manager, manager.State, spec, stored: null);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
-        spec = GeneratedTags.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
+        spec = ImageTag.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
         OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
@@ -280,7 +280,7 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
         var next = isDeployment ? ManualRules.AfterDeployment(old, spec) : old with { Spec = spec };
-        spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, next.Spec) : spec, old.Spec);
+        spec = ImageTag.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, next.Spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(isDeployment ? IgnoredRuntimes.Omit(manager, old, spec) : spec, old.Spec);
         spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasSafeDefaults = old.Spec.HasSafeDefaults };
         spec = FileVersions.WithCurrentVersions(state, spec with { MayFinish = old.Spec.MayFinish }, old.Spec);

@@ -1,6 +1,9 @@
+using System.Collections.Concurrent;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Stacks;
@@ -12,104 +15,102 @@ internal sealed class BuiltTagLookup(RegistryClient registries, TimeProvider tim
     /// <summary>Builds and rollbacks need no registry, so they wait for one only briefly.</summary>
     private static readonly TimeSpan BaselineTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<string, Task<RegistryImage?>> _lookups = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Task<RegistryImage>> _lookups = new(StringComparer.Ordinal);
 
-    /// <summary>The caller's credentials; null for those that are stored with the services.</summary>
-    public RegistryCredentials? Credentials { get; init; }
-
-    /// <summary>A service that runs its registry's image takes the tag even if it is unchanged.</summary>
-    public bool ResolvesAlways { get; init; }
-
-    /// <summary>The baselines of the tags that a revision builds, or of all built tags if it is a rollback.</summary>
+    /// <summary>Writes the records of the tags that a revision builds, or of all built tags if it is a rollback.
+    /// </summary>
     /// <param name="state">with the revision's writes applied</param>
-    public async Task<ImmutableArray<TagBaseline>> NewBaselinesAsync(
-        StateSnapshot state, StackRevision revision, CancellationToken ct)
+    public async Task<List<Change>> RecordAsync(StateSnapshot state, StackRevision revision, CancellationToken ct)
     {
-        if (revision is { RollbackTo: null, BuiltImages.IsEmpty: true })
+        var isRollback = revision.RollbackTo is not null;
+        if (!state.AllowsNewFields() || (!isRollback && revision.BuiltImages.IsEmpty))
             return [];
-        var snapshot = new StackRevisions(state, revision.Stack).Snapshot(revision);
-        var tags = snapshot.Services.Select(service => BuiltTag.Of(state, service)).OfType<BuiltTag>()
-            .Where(IsRenewed).DistinctBy(tag => tag.Tag);
+        var built = revision.BuiltImages.Select(DeployedImages.DigestOf).ToHashSet();
+        var services = new StackRevisions(state, revision.Stack).Snapshot(revision).Services
+            .Where(service => isRollback
+                ? BuildRecords.Find(state, revision.Stack, DeployedImages.TagOf(service.Spec)) is not null
+                : built.Contains(DeployedImages.DigestOf(service.Spec))
+                    && revision.Deployment!.Services.Contains(service.Spec.Name))
+            .DistinctBy(service => DeployedImages.TagOf(service.Spec));
         using var deadline = new Deadline(BaselineTimeout, time, ct);
         var now = time.GetUtcNow();
-        return [.. await Task.WhenAll(tags.Select(async tag => tag.NewBaseline(now, await DigestOfAsync(tag))))];
+        return BuildRecords.Write(state, [.. (await Task.WhenAll(services.Select(RenewAsync))).OfType<BuildRecord>()]);
 
-        bool IsRenewed(BuiltTag tag) => revision.RollbackTo is null
-            ? revision.BuiltImages.Any(built => DeployedImages.DigestOf(built) == DeployedImages.DigestOf(tag.Image))
-            : snapshot.TagBaselines.Any(baseline => baseline.Tag == tag.Tag);
-
-        async Task<string?> DigestOfAsync(BuiltTag tag)
+        async Task<BuildRecord?> RenewAsync(RecordedService service)
         {
+            if (UseOf(service.Spec) is not { } use)
+                return null;
+            var (tag, login) = (new BuiltTag(state, use), PullCredentials.OfRepository(state, use.Name));
+            string? digest = null;
             try
             {
-                return tag.WatchesRegistry ? (await FindAsync(state, tag, deadline.Token))?.Digest ?? "" : null;
+                if (tag.WatchesRegistry(login))
+                    digest = (await FindAsync(state, use.Name, login, deadline.Token)).Digest;
             }
             catch (Exception e) when (e is RegistryException or ApiException or OperationCanceledException)
             {
                 ct.ThrowIfCancellationRequested();
-                return null;
+                digest = IsMissing(e) ? "" : null;
             }
+            return tag.Renewed(DeployedImages.Of(service), isRollback, now, digest);
         }
     }
 
-    /// <summary>Replaces the kept image if its tag has changed since the baseline.</summary>
-    public async Task<DeployedImageDto> ResolveAsync(
-        StateSnapshot state, DeployedImageDto kept, BuiltTag tag, TagBaseline baseline, CancellationToken ct)
+    /// <returns>the tag in the stack's files; null if they name a digest</returns>
+    public static TagUse? UseOf(ServiceSpec spec) =>
+        ImageName.TryParse(spec.Labels.GetValueOrDefault(StackLabels.Image), out var name) && name.Digest.Length == 0
+            ? new(name, spec.Name, spec.Labels)
+            : null;
+
+    /// <summary>Resolves a tag for a service. Another stack's build keeps the plain name, so that
+    /// <see cref="ImageTag.Pin"/> checks whether the service may run it.</summary>
+    /// <param name="stored">null for a new service</param>
+    /// <returns>null if the tag is an ordinary one of its registry</returns>
+    public async Task<ResolvedImage?> ResolveAsync(
+        StateSnapshot state, TagUse use, ServiceSpec? stored, CancellationToken ct)
     {
-        if (tag.PushSince(baseline) is { } push)
-            return Changed(kept, push.Tag == tag.Tag ? tag.Name : push.Name, push.Name.Digest, [push.Platform]);
-        if (!tag.WatchesRegistry && !tag.IsUntaggedSince(baseline))
+        if (new BuiltTag(state, use) is { Record: not null, Kept: { } kept } own)
+        {
+            var found = own.NewerPush() ?? await InRegistryAsync(state, use, own, ct);
+            if (found is { IsKept: true, Error: null } && use.IsExplicit)
+                found = own.LatestBuild ?? found;
+            return DeployedImages.DigestOf(found.Image) == DeployedImages.DigestOf(kept.Image)
+                ? found with { Image = kept.Image, Platforms = kept.Platforms } // another name would replace the tasks
+                : found;
+        }
+        return ImageCatalog.HasCopies(state) && new ImageTag(state, use.Name, stored).Resolve() is { } copy
+            ? ResolvedImage.Of(use.Name.PinnedTo(copy.Name.Digest), copy.Platform)
+            : null;
+    }
+
+    private static bool IsMissing(Exception error) =>
+        error is RegistryException { Status: StatusCodes.Status404NotFound };
+
+    /// <returns>the kept image, unless the tag has changed in its registry since the baseline</returns>
+    private async Task<ResolvedImage> InRegistryAsync(
+        StateSnapshot state, TagUse use, BuiltTag tag, CancellationToken ct)
+    {
+        var (kept, login) = (tag.Kept!, use.Login ?? PullCredentials.OfRepository(state, use.Name));
+        if (!tag.WatchesRegistry(login) && !tag.IsUntagged)
             return kept;
         try
         {
-            if (await FindAsync(state, tag, ct) is not { } found)
-                return tag.IsFromRegistry ? kept with { LookupError = "the registry no longer has the tag" } : kept;
-            var hasChanged = tag.HasChangedInRegistry(baseline, found.Digest) ?? await IsCreatedLaterAsync(found);
-            return hasChanged || (ResolvesAlways && tag.IsFromRegistry)
-                ? Changed(kept, tag.Name, found.Digest, found.Platforms)
-                : kept;
+            var found = await FindAsync(state, use.Name, login, ct);
+            // Without a baseline: the tag cannot have referred to an image that did not exist yet.
+            var hasChanged = tag.HasChangedInRegistry(found.Digest) ?? tag.Record!.Meta.UpdatedAt
+                < await registries.FindCreationTimeAsync(use.Name with { Digest = found.Digest }, login, ct);
+            return hasChanged ? ResolvedImage.Of(use.Name.PinnedTo(found.Digest), found.Platforms) : kept;
         }
         catch (Exception e) when (e is RegistryException or ApiException)
         {
-            return kept with { LookupError = e.Message };
-        }
-
-        // The tag cannot have referred to an image that did not exist yet.
-        async Task<bool> IsCreatedLaterAsync(RegistryImage image) => baseline.At < await registries
-            .FindCreationTimeAsync(tag.Name with { Digest = image.Digest }, CredentialsFor(state, tag), ct);
-    }
-
-    private static DeployedImageDto Changed(
-        DeployedImageDto kept, ImageName name, string digest, ImmutableArray<ImagePlatform> platforms)
-    {
-        var changed = kept with { TagChanged = true, Revision = null };
-        if (DeployedImages.DigestOf(kept.Image) == digest)
-            return changed;
-        var required = platforms.Select(item => new PlatformDto { Os = item.Os, Architecture = item.NodeArchitecture });
-        return changed with { Image = name.PinnedTo(digest), Platforms = [.. required.Distinct()], Built = false };
-    }
-
-    /// <returns>null if the registry lacks the tag</returns>
-    private Task<RegistryImage?> FindAsync(StateSnapshot state, BuiltTag tag, CancellationToken ct)
-    {
-        ImagePolicy.Require(state, Namespaces.FromStored(state.Scope!), tag.Name.Text);
-        if (!_lookups.TryGetValue(tag.Tag, out var lookup))
-            _lookups[tag.Tag] = lookup = RequestAsync();
-        return lookup;
-
-        async Task<RegistryImage?> RequestAsync()
-        {
-            try
-            {
-                return await registries.FindAsync(tag.Name, CredentialsFor(state, tag), ct);
-            }
-            catch (RegistryException e) when (e.Status == StatusCodes.Status404NotFound)
-            {
-                return null;
-            }
+            return IsMissing(e) && !ImageTag.IsFromRegistry(kept.Image) ? kept : kept with { Error = e };
         }
     }
 
-    private RegistryCredentials? CredentialsFor(StateSnapshot state, BuiltTag tag) =>
-        Credentials ?? PullCredentials.OfRepository(state, tag.Name);
+    private Task<RegistryImage> FindAsync(
+        StateSnapshot state, ImageName name, RegistryCredentials? login, CancellationToken ct)
+    {
+        ImagePolicy.Require(state, name.Text);
+        return _lookups.GetOrAdd(PushedReference.TagOf(name), _ => registries.FindAsync(name, login, ct));
+    }
 }

@@ -8,6 +8,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Stacks;
@@ -76,11 +77,7 @@ internal sealed class StackEndpoints(ApiContext context)
         if (requestedTag.Length > 0)
             manager.Require(new(Verb.Read, "image"), "the request resolves a tag");
         var state = WithSyncedHistory(manager, stack);
-        var baselines = TagBaselines.ByTag(new StackRevisions(state, stack).All);
-        var lookup = new BuiltTagLookup(context.Registries, manager.Time)
-        {
-            Credentials = RegistryHeader.Credentials(http), ResolvesAlways = http.Flag("always"),
-        };
+        var lookup = new BuiltTagLookup(context.Registries, manager.Time);
         List<DeployedImageDto> images = [];
         foreach (var (service, image) in DeploymentMapper.ImagesOf(state, stack))
             images.Add(await WithTagStateAsync(service, image));
@@ -88,12 +85,18 @@ internal sealed class StackEndpoints(ApiContext context)
 
         async Task<DeployedImageDto> WithTagStateAsync(RecordedService service, DeployedImageDto image)
         {
-            if (BuiltTag.Of(state, service) is not { } tag || !baselines.TryGetValue(tag.Tag, out var baseline))
+            if (BuiltTagLookup.UseOf(service.Spec) is not { } use || new BuiltTag(state, use).Record is not { } record)
                 return image;
             image.TagBuilt = true;
-            return tag.Tag == requestedTag
-                ? await lookup.ResolveAsync(state, image, tag, baseline, http.RequestAborted)
-                : image;
+            use = use with { Login = RegistryHeader.Credentials(http), IsExplicit = http.Flag("always") };
+            if (record.Tag != requestedTag
+                || await lookup.ResolveAsync(state, use, service.Spec, http.RequestAborted) is not { } found)
+                return image;
+            return found.IsKept ? image with { LookupError = found.Error?.Message } : image with
+            {
+                TagChanged = true, Revision = null, Image = found.Image, Built = ImageTag.IsBuild(state, found.Image),
+                Platforms = [.. found.Platforms.Select(NodeMapper.Platform)],
+            };
         }
     }
 

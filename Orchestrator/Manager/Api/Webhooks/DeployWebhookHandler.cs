@@ -58,7 +58,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         manager.Audit?.OnCommit(hasChanged: false); // most calls find no new image, and commit nothing
         var body = await ReadBodyAsync(http);
         var spec = (manager.State.Service(webhook.ServiceId) ?? throw NotFound()).Spec;
-        if (WarningIfIgnored(http, body, spec) is { } warning) // ignored calls do not use up the rate limit
+        if (WarningIfIgnored(http, body, manager.State, spec) is { } warning) // it does not use up the rate limit
         {
             var ignored = new ServiceHookAnswerDto
             {
@@ -80,7 +80,8 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     }
 
     /// <summary>A registry may call the webhook for all its events, and describes each in the body.</summary>
-    private static string? WarningIfIgnored(HttpContext http, ReadOnlyMemory<byte> body, ServiceSpec spec)
+    private static string? WarningIfIgnored(
+        HttpContext http, ReadOnlyMemory<byte> body, StateSnapshot state, ServiceSpec spec)
     {
         // The webhook itself resolves a tag, which the registry reports as a pull in another call.
         if (RegistryNotification.ChangesNoTag(body))
@@ -88,7 +89,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         if (http.Request.QueryString.HasValue || !ImageName.TryParse(spec.Template.Container.Image, out var image))
             return null;
         // After a rollback, the tag points to a newer digest. The push of another image must not deploy it again.
-        return RegistryNotification.IsAboutOtherImages(body, image)
+        return RegistryNotification.IsAboutOtherImages(body, ImageUpdate.PlainNameOf(state, spec, image))
             ? "ignored: the notification is not about this image"
             : null;
     }

@@ -20,7 +20,8 @@ internal sealed class ImageImporter(
         if (header is not null && header.Config.Digest != pushed.Digest)
             throw RuntimeException.Rejected($"the data that was sent is not the image {request.Image}");
         using var repositoryLock = await engine.LockRepositoryAsync(name, ct);
-        if (await loader.LoadPushedAsync(pushed, header, transfer, hasSpace, ct) is not { } loaded)
+        if (await loader.LoadPushedAsync(pushed, request.MayUseAnyContent, header, transfer, hasSpace, ct)
+            is not { } loaded)
             return false;
         try
         {

@@ -41,11 +41,11 @@ internal sealed class ImageLoader(EngineImages engine, ImageRecords records)
     }
 
     /// <summary>Finds an image that needs no transfer, such as one that this engine has built. In the classic image
-    /// store, the ID proves the content. A private image never qualifies: its sender must prove that it has the data.
-    /// </summary>
-    public async Task<ImageInspectResponse?> FindContentAsync(ImageName pushed, CancellationToken ct)
+    /// store, the ID proves the content. The sender of a private image must prove that it has the data.</summary>
+    /// <param name="usesAny">see <see cref="ImageStreamRequest.MayUseAnyContent"/></param>
+    public async Task<ImageInspectResponse?> FindContentAsync(ImageName pushed, bool usesAny, CancellationToken ct)
     {
-        if (UsesContainerd || PrivateImages.OwnerOf(pushed.Text) is not null)
+        if (UsesContainerd || (!usesAny && PrivateImages.OwnerOf(pushed.Text) is not null))
             return null;
         var prefix = PushedReference.IdPrefixOf(pushed);
         var found = await engine.TryFindAsync(prefix, ct); // the engine may also take the prefix for a tag
@@ -56,11 +56,12 @@ internal sealed class ImageLoader(EngineImages engine, ImageRecords records)
     /// <param name="header">null for an empty transfer</param>
     /// <returns>null if the sender must resend the image with the layers that it omitted</returns>
     public async Task<LoadedImage?> LoadPushedAsync(
-        ImageName pushed, ImageTransfer? header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
+        ImageName pushed, bool usesAny, ImageTransfer? header, Stream transfer, Func<long, bool> hasSpace,
+        CancellationToken ct)
     {
         var name = PushedReference.EngineNameOf(pushed.Text);
         var isPrivate = PrivateImages.OwnerOf(pushed.Text) is not null;
-        var same = header is null ? await FindContentAsync(pushed, ct) : await FindByDigestAsync(pushed, ct);
+        var same = header is null ? await FindContentAsync(pushed, usesAny, ct) : await FindByDigestAsync(pushed, ct);
         if (same is null)
             return header is null
                 ? null

@@ -78,8 +78,9 @@ public sealed class ImageStore
         && await _engine.TryFindAsync(PushedReference.EngineNameOf(image), ct) is not null;
 
     /// <summary>Whether an empty transfer is enough to import the image.</summary>
-    public async Task<bool> HasContentAsync(string image, CancellationToken ct) =>
-        PushedReference.TryParse(image, out var pushed) && await _loader.FindContentAsync(pushed, ct) is not null;
+    public async Task<bool> HasContentAsync(string image, bool usesAny, CancellationToken ct) =>
+        PushedReference.TryParse(image, out var pushed)
+        && await _loader.FindContentAsync(pushed, usesAny, ct) is not null;
 
     /// <summary>Stores the whole image or nothing.</summary>
     /// <param name="hasSpace">called for each layer, with the bytes that the engine is still going to write</param>

@@ -153,7 +153,7 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
             Namespaces = [desired], Only = command.Only, Prune = command.Only is null,
             ResolveImages = StackImages.Never,
             BuiltImages = built.Select(version.ImageOf).Distinct()
-                .ToDictionary(image => image, IReadOnlyList<string> (_) => []),
+                .ToDictionary(image => image, _ => new BuiltImageDto()),
             ProjectPaths = version.MountsFiles ? StringMap.Empty.Add(ProjectFolder, "./sql") : null,
             ProjectFiles = version.MountsFiles ? [files] : null,
         };

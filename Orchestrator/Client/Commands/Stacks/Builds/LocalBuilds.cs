@@ -35,6 +35,7 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
     {
         var groups = BuildGroup.Of(services, ReadText);
         using var slots = new SemaphoreSlim(Limit());
+        using var exports = new SemaphoreSlim(slots.CurrentCount);
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(ct);
         List<(BuildGroup Group, Task Run)> runs = [];
         foreach (var group in groups)
@@ -49,13 +50,22 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
             await earlier;
             try
             {
-                await BuildAsync(group, groups.Count > 1 ? $"{group.Title} | " : "", slots, collect, failure.Token);
+                var prefix = groups.Count > 1 ? $"{group.Title} | " : "";
+                await BuildAsync(group, prefix, slots, CollectAsync, failure.Token);
             }
             catch
             {
                 await failure.CancelAsync();
                 throw;
             }
+        }
+
+        async Task<bool> CollectAsync(BuildGroup group, string tag, BuiltImage? image, CancellationToken token)
+        {
+            await exports.WaitAsync(token);
+            var isNew = await collect(group, tag, image, token);
+            exports.Release(); // a failure cancels the others
+            return isNew;
         }
     }
 

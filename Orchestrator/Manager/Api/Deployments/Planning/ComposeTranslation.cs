@@ -27,7 +27,7 @@ internal sealed class ComposeTranslation(StackChanges changes, ImageLookups look
     /// <returns>the image's <c>VOLUME</c> paths; null if it cannot be read</returns>
     public async Task<IReadOnlyList<string>?> LookUpAsync(string? image, ServiceChange change, CancellationToken ct)
     {
-        if (changes.Document.BuiltImages?.GetValueOrDefault(image ?? "") is { } built)
+        if (changes.BuiltImages.GetValueOrDefault(image ?? "") is { } built)
             return built;
         if (!ImageName.TryParse(image, out _) || !ImageLookups.RunsContainers(changes.State))
             return [];

@@ -12,6 +12,7 @@ internal sealed class DeploymentPlanner(
     ApiContext api, ManagerContext manager, string stack, Func<DesiredStackDto> copyDocument)
 {
     private readonly ImageLookups _lookups = new(api);
+    private readonly BuiltTagLookup _tags = new(api.Registries, manager.Time);
 
     /// <exception cref="ApiException">lists all causes of a refusal</exception>
     public async Task<StackPlanDto> RunAsync(bool isSubmission, CancellationToken ct)
@@ -41,7 +42,7 @@ internal sealed class DeploymentPlanner(
         {
             IsSubmission = isSubmission,
             ExpectedPlan = first.Plan,
-            Tags = new(api.Registries, manager.Time),
+            Tags = _tags,
             Files = OneShotMapper.FromDto(first.ProjectFiles),
         };
         var (planned, outcome) = await run.RunAsync(async dryRun =>
@@ -67,7 +68,7 @@ internal sealed class DeploymentPlanner(
         await StackConflicts.CheckAsync(api, changes, ct);
         BackupConflicts.Check(changes);
         await AbsoluteFolders.AllowCreationAsync(changes, ct);
-        await new StackImages(changes, _lookups).ResolveAsync(ct);
+        await new StackImages(changes, _lookups, _tags).ResolveAsync(ct);
         if (!changes.IsFromManifests)
         {
             var translation = changes.IsCompose ? new ComposeTranslation(changes, _lookups) : null;

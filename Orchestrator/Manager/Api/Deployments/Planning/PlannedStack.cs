@@ -34,7 +34,7 @@ internal sealed class PlannedStack : IStackWrites
             Placement = document.Placement,
             ShowValues = document.ShowValues,
             ListsUnappliedKeys = true,
-            BuiltImages = [.. document.BuiltImages?.Keys.Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>()],
+            BuiltImages = [.. all.SelectMany(ns => ns.BuiltImages.Keys).Order(StringComparer.Ordinal)],
             UploadServices = [.. all.SelectMany(ns => ns.Services.Where(ns.GetsUploads)).Select(one => one.Name)],
             Commit = document.Commit,
             ClientLogin = document.ClientLogin,

@@ -90,6 +90,9 @@ internal sealed class StackChanges
 
     public List<RemovalDto> Removals { get; }
 
+    /// <summary>The images that get a build record, with their <c>VOLUME</c> paths if they are new.</summary>
+    public Dictionary<string, IReadOnlyList<string>?> BuiltImages { get; } = new(StringComparer.Ordinal);
+
     public List<string> Notes { get; } = [];
 
     public List<string> Warnings { get; } = [];
@@ -131,17 +134,19 @@ internal sealed class StackChanges
         ServiceSpecMapper.ToDto(VariableValues.ShownTo(Manager.Caller, State.ScaledSpecOf(service)));
 
     /// <param name="problem">without the final "so nothing was sent"</param>
-    public ApiException Refusal(int status, string problem, IEnumerable<string> details, string? fix = null) =>
-        new(status, $"{problem}, so nothing was sent")
+    public ApiException Refusal(
+        int status, string problem, IEnumerable<string> details, string? fix = null, string? code = null) =>
+        new(status, $"{problem}, so nothing was sent", code)
         {
             Causes = [new() { Namespace = Name, Message = Wire.OrNull(string.Join('\n', details)), Fix = fix }],
         };
 
     /// <param name="errors">each is prefixed with its location, if that is known</param>
-    public void Refuse(int status, IEnumerable<(string? Location, string Text)> errors, string? fix = null)
+    public void Refuse(
+        int status, IEnumerable<(string? Location, string Text)> errors, string? fix = null, string? code = null)
     {
         if (errors.Select(error => At(error.Location, error.Text)).ToList() is [_, ..] lines)
-            throw Refusal(status, CountErrors(lines.Count), lines, fix);
+            throw Refusal(status, CountErrors(lines.Count), lines, fix, code);
     }
 
     public string CountErrors(int count) =>

@@ -64,6 +64,6 @@ internal static class AdmissionEndpoint
         };
         TextChecks.NoControls("Name", spec.Name);
         return AdmissionReview.OfService(
-            state, old?.Spec, AutoscaledReplicas.ToStore(old, GeneratedTags.Pin(state, spec, old?.Spec)));
+            state, old?.Spec, AutoscaledReplicas.ToStore(old, ImageTag.Pin(state, spec, old?.Spec)));
     }
 }
