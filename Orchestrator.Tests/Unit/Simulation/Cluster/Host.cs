@@ -9,6 +9,9 @@ internal sealed class Host
     public static readonly AgentCapabilities AllCapabilities =
         Enum.GetValues<AgentCapabilities>().Aggregate((all, capability) => all | capability);
 
+    private static readonly ImmutableSortedDictionary<string, string> PushSupport =
+        StringMap.Empty.Add(PushedImage.SupportLabel, "true");
+
     private readonly SimulatedCluster _cluster;
 
     public Host(SimulatedCluster cluster, int number)
@@ -35,7 +38,7 @@ internal sealed class Host
     public HostStorage? Storage { get; set; }
 
     public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? (_cluster.HasGateway
-        ? BasicDescription with { Runtime = "docker", Capabilities = AllCapabilities }
+        ? BasicDescription with { Runtime = "docker", Capabilities = AllCapabilities, EngineLabels = PushSupport }
         : BasicDescription);
 
     private NodeDescription BasicDescription => new()

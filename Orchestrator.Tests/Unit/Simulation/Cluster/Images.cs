@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Core.Images;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
@@ -24,7 +25,8 @@ internal static class Images
         || (image.Contains('@') && image.Contains(DigestPrefix(kind), StringComparison.Ordinal));
 
     /// <summary>A build of the name with the behavior <paramref name="kind"/>.</summary>
-    public static string Built(string name, string kind, int number) => $"{name}{DigestPrefix(kind).PadRight(66, '0')}{number:000000}";
+    public static string Built(string name, string kind, int number) =>
+        $"{name}@{PushedReference.Mark($"{DigestPrefix(kind)[1..]}{number:000000}".PadRight(71, '0'))}";
 
     private static string DigestPrefix(string kind) => $"@sha256:{Convert.ToHexStringLower(Encoding.ASCII.GetBytes(kind))}";
 }

@@ -18,7 +18,7 @@ internal sealed class CommandLog
 
     /// <returns>null if no command has made the change</returns>
     public Entry? Between(StateSnapshot before, StateSnapshot after) =>
-        StateChanges.Written(before.Configs, after.Configs).Select(config => _proposed[config.Name]).SingleOrDefault();
+        new ViewChanges(before, after).Configs.Written.Select(config => _proposed[config.Name]).SingleOrDefault();
 
     /// <param name="DecidedAt">the index of the state that the manager has read</param>
     public sealed record Entry(Command Command, ulong DecidedAt);

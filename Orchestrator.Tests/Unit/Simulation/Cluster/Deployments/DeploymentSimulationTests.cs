@@ -1,8 +1,9 @@
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
 /// <summary>
-/// Overlapping deployments of a stack or of single services, rollbacks, direct updates, rotations, deploy webhooks and
-/// restores, with changes of leader. <c>SEED=n</c> runs one seed, and <c>SEEDS=count</c> adds the following ones.
+/// Overlapping deployments of a stack or of single services, promotions, rollbacks, direct updates, rotations, deploy
+/// webhooks and restores, with changes of leader. <c>SEED=n</c> runs one seed, and <c>SEEDS=count</c> adds the
+/// following ones.
 /// </summary>
 public sealed class DeploymentSimulationTests
 {
@@ -15,12 +16,14 @@ public sealed class DeploymentSimulationTests
     [
         "single services with the migration", "single services without the migration",
         "single service awaits the migration", "single services keep an orphan", "rollback --to: successful revision",
-        "rollback --to: unsuccessful revision",
+        "rollback --to: unsuccessful revision", "promotion of builds", "promotion of tags",
+        "promotion of single services",
     ];
 
     private static readonly string[] Effects =
     [
-        .. CommandEffects, "rollback --to runs: failed revision",
+        .. CommandEffects, "rollback --to runs: failed revision", "promotion runs: image",
+        "promotion skips: unchanged",
         "Succeeded", "Failed", "Superseded", "external Succeeded", "pruned", "waited for a migration", "rolled back",
         "route moved", "old port kept", "rule held", "reset", "restored to before the last run",
         "restored to after the last run", "deployment runs: image", "deployment runs: settings", "deployment runs: files",
@@ -61,6 +64,6 @@ public sealed class DeploymentSimulationTests
             IsMigrationJob = random.Next(2) == 0, IsBuilt = random.Next(2) == 0, MountsFiles = random.Next(2) == 0,
             RunsInEveryRelease = random.Next(6) == 0,
         };
-        DeploymentScenario.SetUp(cluster, stack, effects);
+        DeploymentScenario.SetUp(cluster, stack, effects).HasStaging = random.Next(3) == 0;
     }
 }

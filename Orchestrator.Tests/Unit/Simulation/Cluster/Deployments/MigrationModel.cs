@@ -53,7 +53,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     /// <summary>Whether a revision may succeed without a completed task of this image.</summary>
     public bool NeedsNoTask(string image) =>
-        MayBeAbandoned || _runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.Image == image);
+        MayBeAbandoned
+        || _runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.Image == Inputs.ContentOf(image));
 
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
@@ -62,9 +63,9 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         else
             NoteAutomaticRollbacks(before, after);
         _runs.Observe(before, after);
-        foreach (var task in StateChanges.Written(before.Tasks, after.Tasks))
+        foreach (var task in new ViewChanges(before, after).Tasks.Written)
             CheckDependent(after, task);
-        foreach (var revision in StateChanges.Written(before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions)))
+        foreach (var revision in new ViewChanges(before, after).Revisions.Written)
             if (OutcomeChecker.BecomesReady(before.All(StoredKinds.StackRevisions).GetValueOrDefault(revision.Key), revision))
                 NoteSuccess(revision);
     }
@@ -100,11 +101,11 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 break;
             // It changes neither the migration nor a site, and has not seen the last request of a run, so it counts as the earlier command.
             case Command.Deploy or Command.RollBack or Command.Rotate when entry.DecidedAt < _runs.Permit?.Index
-                && !StateChanges.Written(before.Services, after.Services).Any(one => one.Spec.Name == Migration
+                && !new ViewChanges(before, after).Services.Written.Any(one => one.Spec.Name == Migration
                     || (entry.Command is Command.Deploy stale ? one.Spec.Name == stale.Site : Sites.Contains(one.Spec.Name))):
                 break;
-            case Command.Deploy deploy:
-                Deploy(change, deploy, Inputs.Of(deploy.Migration) with { Secret = secret });
+            case Command.Deploy deploy: // ScopeChecker has compared the stored version with the command
+                Deploy(change, deploy, VersionOf(after.ServiceNamed(Migration))! with { Secret = secret });
                 break;
             case Command.RollBack rollback:
                 var restored = rollback.Target.Services.Single(service => service.Spec.Name == Migration).Spec;
@@ -168,7 +169,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         else
         {
             _isHeld = _isHeld == Answer.No ? Answer.No : Answer.Open;
-            Decide(change, "deployment", [.. Triggers(), (ForNewImage(change, command.Site), "new image of the site")]);
+            var kind = command.Source is null ? "deployment" : "promotion";
+            Decide(change, kind, [.. Triggers(), (ForNewImage(change, command.Site), "new image of the site")]);
         }
         var number = NewestRevision(change.After).Number;
         _awaitedByDeployment.Remove(number);
@@ -232,7 +234,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     private void NoteAutomaticRollbacks(StateSnapshot before, StateSnapshot after)
     {
-        foreach (var (old, site) in StateChanges.Updated(before.Services, after.Services))
+        foreach (var (old, site) in new ViewChanges(before, after).Services.Updated)
         {
             if (!Sites.Contains(site.Spec.Name) || VersionOf(old) == VersionOf(site))
                 continue;

@@ -17,8 +17,11 @@ internal enum Answer
 internal sealed record Inputs(string Image, string Settings, FileId Secret)
 {
     public static Inputs Of(ServiceSpec spec) => new(
-        spec.Template.Container.Image, string.Join(' ', spec.Template.Container.Env),
+        ContentOf(spec.Template.Container.Image), string.Join(' ', spec.Template.Container.Env),
         spec.Template.Container.Secrets.Select(secret => secret.Id).FirstOrDefault());
+
+    /// <summary>Builds of one source have one digest, under the name of each service.</summary>
+    public static string ContentOf(string image) => image.Split('@')[^1];
 
     public bool IsSameVersion(Inputs other) => (Image, Settings) == (other.Image, other.Settings);
 }
@@ -113,11 +116,11 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
 
     public void Observe(StateSnapshot before, StateSnapshot after)
     {
-        foreach (var task in StateChanges.Written(before.Tasks, after.Tasks))
+        foreach (var task in new ViewChanges(before, after).Tasks.Written)
             if (after.Service(task.ServiceId)?.Spec.Name == StackVersion.Migration)
                 Observe(after, task);
         // A job's run ends a moment after its task.
-        if (StateChanges.Updated(before.Services, after.Services).Any(pair => pair.Item1.Job?.Newest is { IsActive: true } run
+        if (new ViewChanges(before, after).Services.Updated.Any(pair => pair.Item1.Job?.Newest is { IsActive: true } run
             && pair.Item2.Job!.Newest is { Outcome: JobOutcome.Complete or JobOutcome.Failed } ended && ended.Number == run.Number))
             ChangedAt = after.Index;
     }

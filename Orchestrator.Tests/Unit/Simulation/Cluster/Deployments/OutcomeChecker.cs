@@ -35,14 +35,14 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     public void Proposed(StateSnapshot state, Transaction transaction)
     {
         foreach (var change in transaction.Changes.Where(change => change.Table == Table.StackRevisions))
-            _decidedOn[(change.Key, change.BaseVersion)] = state;
+            _decidedOn[(change.Key, change.BaseVersion)] = state.In("");
     }
 
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
         var (earlier, revisions) = (before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions));
         var command = model.Commands.Between(before, after)?.Command;
-        foreach (var revision in StateChanges.Written(earlier, revisions))
+        foreach (var revision in new ViewChanges(before, after).Revisions.Written)
             Written(before, earlier.GetValueOrDefault(revision.Key), revision, command);
         var active = revisions.Values.Where(one => one is { IsExternal: false, Deployment.IsActive: true }).ToList();
         // A deployment ends when a newer one covers one of its services, or overtakes its pruning.
@@ -52,19 +52,19 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
                 && !older.Deployment.Services.Intersect(newer.Deployment!.Services).Any(),
                 OneAtATime, () => $"{older.Number} and {newer.Number} are active");
         var requested = revisions.Values.LastOrDefault(one => !one.IsExternal);
-        foreach (var service in StateChanges.Deleted(before.Services, after.Services))
+        foreach (var service in new ViewChanges(before, after).Services.Deleted)
         {
             effects.Add("pruned");
             SafetyViolation.Unless(
                 !requested!.Deployment!.Services.Contains(service.Spec.Name), OneAtATime,
                 () => $"{service.Spec.Name} is pruned, but revision {requested.Number} needs it");
         }
-        foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
+        foreach (var (old, task) in new ViewChanges(before, after).Tasks.Updated)
             SafetyViolation.Unless(
                 before.SpecOf(old).Name != StackVersion.Migration || !IsToldToStop(task) || IsToldToStop(old)
                     || old.Status.State != TaskState.Running || !before.Node(old.NodeId!.Value)!.IsReady,
                 OneAtATime, () => $"the running migration {task.Id} is stopped");
-        foreach (var service in StateChanges.Written(before.Services, after.Services))
+        foreach (var service in new ViewChanges(before, after).Services.Written)
         {
             if (!service.AwaitedTasks.IsEmpty)
                 effects.Add("waited for a migration");
@@ -171,9 +171,9 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
             .SequenceEqual(second.Services.Select(one => Describe(one.Spec)));
 
     private bool HoldsFailedService(StackRevision revision) => revision.RollbackTo is null
-        && revision.Services.Select(one => one.Spec.Name).Except([StackVersion.Migration, .. _proven[revision.Number]]).Any(name =>
-            _revisions.Values.LastOrDefault(one => one.Number < revision.Number && _covered[one.Number].Contains(name)) is { } last
-            && !_succeeded.Contains(last.Number));
+        && revision.Services.Select(one => one.Spec.Name).Except(_proven[revision.Number].Add(StackVersion.Migration))
+            .Select(name => _covered.Keys.Where(one => one < revision.Number && _covered[one].Contains(name)))
+            .Any(earlier => earlier.Any() && !_succeeded.Contains(earlier.Max()));
 
     private static string Describe(ServiceSpec spec) =>
         $"{spec.Name} {ImageOf(spec)} {Inputs.Of(spec).Settings} {spec.Mode.Replicas} {spec.Update?.FailureAction} {string.Join(' ', spec.Labels)}";

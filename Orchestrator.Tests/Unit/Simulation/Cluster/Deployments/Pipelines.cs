@@ -1,12 +1,8 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api;
-using Orchestrator.Manager.Api.Deployments.Planning;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
-using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Sessions;
 using static Orchestrator.Tests.Unit.Simulation.Cluster.Deployments.StackVersion;
@@ -29,6 +25,9 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
 
     /// <summary>The test sends the commands and injects the faults.</summary>
     public bool IsScripted { get; set; }
+
+    /// <summary>Some versions are deployed to another namespace, and their images are promoted from there.</summary>
+    public bool HasStaging { get; set; }
 
     private StateSnapshot State => cluster.Rules.State.In("");
 
@@ -53,11 +52,22 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
     public bool HaveSaidAll()
     {
         _final ??= _last with { Number = ++_lastNumber, MigrationNumber = null, Broken = null };
-        var newest = new StackRevisions(State, Stack).Newest;
-        if (newest?.Services.All(one => one.Spec.Template.Container.Image == _final.ImageOf(one.Spec.Name)) == true)
+        return HasSucceeded(_final) && (!HasStaging || HasSucceeded(ForStaging(_final)));
+    }
+
+    private static StackVersion ForStaging(StackVersion version) => version with
+    {
+        IsStaging = true, HasDomain = false, HasAllowList = false, HasCache = false, MountsFiles = false,
+    };
+
+    /// <summary>Deploys the version, unless the newest revision has it.</summary>
+    private bool HasSucceeded(StackVersion version)
+    {
+        var newest = new StackRevisions(cluster.Rules.State.In(version.IsStaging ? Staging : ""), Stack).Newest;
+        if (newest?.Services.All(one => one.Spec.Template.Container.Image == version.ImageOf(one.Spec.Name)) == true)
             return newest.Deployment!.State == DeploymentState.Succeeded;
         if (!_api.IsWaiting)
-            Deploy(_final);
+            Deploy(version);
         return false;
     }
 
@@ -80,6 +90,7 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         _hasGoneBack = choice >= 24;
         switch (choice)
         {
+            case < 16 when HasStaging && OneIn(2): StageOrPromote(); break;
             case < 10: DeployAllOrSome(NextVersion()); break;
             case < 16: DeployAllOrSome(Edited(), builds: OneIn(4)); break;
             case 16: DeployAllOrSome(Any([_last, .. _deployed])); break;
@@ -114,69 +125,53 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         _ => _last,
     };
 
+    /// <summary>Alternates between a new version in staging and one or more promotions from there.</summary>
+    private void StageOrPromote()
+    {
+        if (cluster.Rules.State.In(Staging).Services.IsEmpty || OneIn(3))
+            Deploy(ForStaging(NextVersion()));
+        else
+            DeployAllOrSome(Edited(), builds: false, promotes: true);
+    }
+
     /// <summary>One deployment in four names services. The first one creates the whole stack.</summary>
-    private void DeployAllOrSome(StackVersion version, bool builds = true)
+    private void DeployAllOrSome(StackVersion version, bool builds = true, bool promotes = false)
     {
         string[] names = [version.Site, version.Site, Worker, .. version.Specs().Select(spec => spec.Name)];
         var isWhole = State.ServiceNamed(Database) is null || !OneIn(4);
-        Deploy(version, builds, isWhole ? null : [.. cluster.Random.GetItems(names, Any(1, 1, 2)).Distinct()]);
+        string[]? only = isWhole ? null : [.. cluster.Random.GetItems(names, Any(1, 1, 2)).Distinct()];
+        Deploy(version, builds, only, promotes);
     }
 
     /// <summary>As <c>stack deploy --prune STACK</c> does, or <c>stack deploy STACK SERVICE...</c>.</summary>
-    public void Deploy(StackVersion version, bool builds = true, IReadOnlyList<string>? only = null)
+    /// <param name="promotes">adds <c>--images-from</c></param>
+    public void Deploy(StackVersion version, bool builds = true, string[]? only = null, bool promotes = false)
     {
-        _deployed.Add(_last = version);
-        var keepsImages = version.IsBuilt && !builds;
-        var text = $"stack deploy {string.Join(' ', only ?? ["--prune"])} {(keepsImages ? "without a build " : "")}";
-        _api.Send("", $"{text}{version}", manager =>
-        {
-            var specs = version.Specs().Select(spec => keepsImages ? WithDeployedImage(manager.State, spec) : spec);
-            var command = new Command.Deploy([.. specs], version.Site, version.Files, keepsImages, only);
-            return SubmitAsync(manager, command, DocumentOf(version, command));
-        });
+        if (!version.IsStaging)
+            _deployed.Add(_last = version);
+        var command = new Command.Deploy(
+            [.. version.Specs()], version.Site, version.Files, OmitsBuild: version.IsBuilt && !builds, only);
+        var flag = promotes ? $"--images-from {Staging}/{Stack} " : command.OmitsBuild ? "without a build " : "";
+        _api.Send("", $"stack deploy {string.Join(' ', only ?? ["--prune"])} {flag}{version}", manager =>
+            version.IsStaging
+                ? SimulatedPlanner.DeployAsync(manager, DesiredStacks.Of(version, command), beginsAttempt: () => { })
+                : SubmitAsync(
+                    manager, version, () => command with { Source = promotes ? manager.State.In(Staging) : null }));
     }
 
-    private static DesiredStackDto DocumentOf(StackVersion version, Command.Deploy command)
-    {
-        var built = command.Specs.Select(spec => spec.Name)
-            .Where(name => version.IsBuilt && !command.KeepsImages && name != Database && command.Covers(name));
-        var labels = StringMap.Empty.Add(StackLabels.Namespace, Stack);
-        var desired = new DesiredNamespaceDto
-        {
-            Services = [.. command.Specs.Select(one => new DesiredServiceDto { Spec = ServiceSpecMapper.ToDto(one) })],
-            Networks = [new() { Name = Network, Spec = new() { Name = Network, Driver = "overlay", Labels = labels } }],
-            Secrets = [new() { Name = Password }],
-        };
-        ProjectFilesDto files = new() { Source = ProjectFolder, Name = "sql", Digest = $"content:{version.Files}" };
-        return new()
-        {
-            Namespaces = [desired], Only = command.Only, Prune = command.Only is null,
-            ResolveImages = StackImages.Never,
-            BuiltImages = built.Select(version.ImageOf).Distinct()
-                .ToDictionary(image => image, _ => new BuiltImageDto()),
-            ProjectPaths = version.MountsFiles ? StringMap.Empty.Add(ProjectFolder, "./sql") : null,
-            ProjectFiles = version.MountsFiles ? [files] : null,
-        };
-    }
-
-    private async Task SubmitAsync(ManagerContext manager, Command.Deploy command, DesiredStackDto document)
+    /// <param name="describe">called in each attempt</param>
+    private async Task SubmitAsync(ManagerContext manager, StackVersion version, Func<Command.Deploy> describe)
     {
         StateSnapshot? unchanged = null; // the state of the last attempt, until it proposes
         var marking = model.Commands.Marking(manager, () =>
         {
             unchanged = null;
-            return command;
+            return describe();
         });
+        var document = DesiredStacks.Of(version, describe());
         await SimulatedPlanner.DeployAsync(marking, document, beginsAttempt: () => unchanged = manager.State);
         if (unchanged?.Index == State.Index)
-            model.AcceptedUnchanged(command, unchanged);
-    }
-
-    private static ServiceSpec WithDeployedImage(StateSnapshot state, ServiceSpec spec)
-    {
-        var images = DeploymentMapper.ImagesOf(state, Stack).Select(one => one.Image).Where(one => one.Service != Database).ToList();
-        var kept = images.Find(one => one.Service == spec.Name) ?? images.FirstOrDefault() ?? throw ApiException.Bad("nothing was built");
-        return spec.Name == Database ? spec : With(spec, container => container with { Image = kept.Image });
+            model.AcceptedUnchanged(describe(), unchanged);
     }
 
     private void RollBack()

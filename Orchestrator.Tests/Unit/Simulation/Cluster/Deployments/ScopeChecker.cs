@@ -28,7 +28,7 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
                 CheckRollback(after, rollback);
                 break;
         }
-        foreach (var service in _keepsAllServices ? StateChanges.Deleted(before.Services, after.Services) : [])
+        foreach (var service in _keepsAllServices ? new ViewChanges(before, after).Services.Deleted : [])
             SafetyViolation.Unless(false, Single, () => $"{service.Spec.Name} is pruned");
     }
 
@@ -43,31 +43,54 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
     {
         foreach (var spec in specs)
             SafetyViolation.Unless(
-                state.In("").ServiceNamed(spec.Name) is { } stored
+                state.ServiceNamed(spec.Name) is { } stored
                 && Inputs.Of(stored.Spec).IsSameVersion(Inputs.Of(spec)),
                 Requested, () => $"{spec.Name} does not get {Inputs.Of(spec)}");
     }
 
     private void CheckDeployment(StateSnapshot before, StateSnapshot after, Command.Deploy deploy)
     {
-        RequireVersions(after, deploy.Specs.Where(spec => deploy.Covers(spec.Name)));
+        var covered = deploy.Specs.Where(spec => deploy.Covers(spec.Name)).ToList();
+        RequireVersions(after, covered.Select(spec => With(spec, one => one with { Image = ImageFor(spec) })));
+        if (deploy.Source is { } source)
+            CheckPromotion(source, deploy, covered);
         var awaited = Newest(after)!.Deployment!.Services;
-        foreach (var spec in deploy.Specs.Where(spec => deploy.Covers(spec.Name)))
+        foreach (var spec in covered)
             SafetyViolation.Unless(awaited.Contains(spec.Name), Requested, () => $"{spec.Name} is not awaited");
         if (deploy.Only is not { } named)
             return;
-        foreach (var service in StateChanges.Written(before.Services, after.Services))
+        foreach (var service in new ViewChanges(before, after).Services.Written)
             SafetyViolation.Unless(
                 deploy.Covers(service.Spec.Name) || (before.Service(service.Id) is { } old
                     && old.Revision == service.Revision && Canonical.Same(old.Spec, service.Spec)),
                 Single, () => $"{service.Spec.Name} is changed");
-        foreach (var service in StateChanges.Deleted(before.Services, after.Services))
+        foreach (var service in new ViewChanges(before, after).Services.Deleted)
             SafetyViolation.Unless(false, Single, () => $"{service.Spec.Name} is removed");
         effects.Add($"single services {(deploy.Covers(Migration) ? "with" : "without")} the migration");
         if (!named.Contains(Migration) && deploy.Covers(Migration))
             effects.Add("single service awaits the migration");
         if (after.Services.Values.Any(service => deploy.Specs.All(spec => spec.Name != service.Spec.Name)))
             effects.Add("single services keep an orphan");
+
+        // Without a build, the managers choose among the stack's earlier images.
+        string ImageFor(ServiceSpec spec) => (deploy.Source?.ServiceNamed(spec.Name)?.Spec
+            ?? (deploy.OmitsBuild && spec.Name != Database ? after.ServiceNamed(spec.Name)?.Spec : null)
+            ?? spec).Template.Container.Image;
+    }
+
+    /// <summary>A service that is being updated has no single image that runs.</summary>
+    private void CheckPromotion(StateSnapshot source, Command.Deploy deploy, List<ServiceSpec> covered)
+    {
+        var services = covered.Where(spec => spec.Name != Migration).Select(spec => source.ServiceNamed(spec.Name));
+        foreach (var service in services.OfType<Service>())
+            SafetyViolation.Unless(
+                source.TasksOf(service.Id).Values
+                    .Where(task => task is { Status.State: TaskState.Running, Desired: TaskState.Running })
+                    .All(task => Inputs.Of(source.SpecOf(task)).Image == Inputs.Of(service.Spec).Image),
+                Requested, () => $"{service.Spec.Name} runs another image than the promoted one");
+        effects.Add($"promotion of {(deploy.OmitsBuild ? "builds" : "tags")}");
+        if (deploy.Only is not null)
+            effects.Add("promotion of single services");
     }
 
     private void CheckRollback(StateSnapshot after, Command.RollBack rollback)

@@ -1,3 +1,4 @@
+using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -18,9 +19,15 @@ internal sealed record StackVersion(int Number)
     /// <summary>An external secret of the migration and the site.</summary>
     public const string Password = "password";
 
-    private const string BuiltName = "shop_app:latest";
+    /// <summary>The namespace from which images are promoted.</summary>
+    public const string Staging = "staging";
 
     public static ImmutableArray<string> Sites { get; } = ["shop_web", "shop_site"];
+
+    /// <summary>It is for <see cref="Staging"/>, which has no database, no secret and one replica of the site.</summary>
+    public bool IsStaging { get; init; }
+
+    public string Namespace => IsStaging ? Staging : Namespaces.Default;
 
     public string Site { get; init; } = "shop_web";
 
@@ -50,7 +57,7 @@ internal sealed record StackVersion(int Number)
     /// <summary>The number of the migration's image, if it is not that of the others.</summary>
     public int? MigrationNumber { get; init; }
 
-    /// <summary>The files have <c>build</c> sections with one image name, instead of a tag for each version.</summary>
+    /// <summary>The files have <c>build</c> sections with fixed image names, instead of a tag for each version.</summary>
     public bool IsBuilt { get; init; }
 
     public FailureAction OnFailure { get; init; }
@@ -63,17 +70,21 @@ internal sealed record StackVersion(int Number)
     public IEnumerable<ServiceSpec> Specs()
     {
         var database = Spec(Database, replicas: 1);
-        yield return With(database with { Update = null, Rollback = null }, container => container with
-        {
-            Mounts = [new() { Type = MountType.Volume, Source = DataVolume, Target = "/data" }],
-        });
-        ImmutableArray<FileReference> secrets = [new() { Id = new(Password), Name = Password, Target = Password }];
+        if (!IsStaging)
+            yield return With(database with { Update = null, Rollback = null }, container => container with
+            {
+                Mounts = [new() { Type = MountType.Volume, Source = DataVolume, Target = "/data" }],
+            });
+        ImmutableArray<FileReference> secrets =
+            IsStaging ? [] : [new() { Id = new(Password), Name = Password, Target = Password }];
         var migration = With(Spec(Migration, replicas: 1, $"SETTING={Setting}"), container => container with
         {
             Args = [Images.Ends], Secrets = secrets,
             Mounts = MountsFiles ? [new() { Type = MountType.Bind, Source = ProjectFolder, Target = "/sql", ReadOnly = true }] : [],
         });
-        var options = migration.Labels.Add(ServiceOptions.DependsOn.Label, $"{Database}:started");
+        var options = IsStaging
+            ? migration.Labels
+            : migration.Labels.Add(ServiceOptions.DependsOn.Label, $"{Database}:started");
         yield return migration with
         {
             Labels = RunsInEveryRelease ? options.Add(ServiceOptions.Run.Label, "every-release") : options,
@@ -81,7 +92,7 @@ internal sealed record StackVersion(int Number)
             Update = null,
             Template = migration.Template with { Restart = new() { Condition = RestartCondition.None } },
         };
-        var site = With(Spec(Site, replicas: 2, $"PORT={Port}"), container => container with { Secrets = secrets });
+        var site = With(Spec(Site, IsStaging ? 1u : 2u, $"PORT={Port}"), one => one with { Secrets = secrets });
         var labels = site.Labels.Add(ServiceOptions.DependsOn.Label, $"{Migration}:completed").Add(ServiceOptions.Pull.Label, "never");
         if (HasDomain)
             labels = labels.Add(GatewayOptions.Domains.Label, $"{Host}={Port}{(Path.Length > 0 ? $",{Host}{Path}={Port}" : "")}");
@@ -97,13 +108,20 @@ internal sealed record StackVersion(int Number)
     public string ImageOf(string name)
     {
         var (kind, number) = (name == Broken ? Fault : Images.Good, name == Migration ? MigrationNumber ?? Number : Number);
-        return name == Database ? $"{Images.Good}:db" : IsBuilt ? Images.Built(BuiltName, kind, number) : $"{kind}:{number}";
+        return HasBuild(name) ? Images.Built(PrivateImages.NameOf(Namespace, TagOf(name)), kind, number)
+            : name == Database ? $"{Images.Good}:db" : $"{kind}:{number}";
     }
+
+    public bool HasBuild(string name) => IsBuilt && name != Database;
+
+    /// <summary>The image as the files have it. The site keeps its tag when it is renamed.</summary>
+    public string TagOf(string name) =>
+        HasBuild(name) ? $"{(Sites.Contains(name) ? "shop_app" : name)}:latest" : ImageOf(name);
 
     private ServiceSpec Spec(string name, ulong replicas, params ImmutableArray<string> variables) => new()
     {
         Name = name,
-        Labels = StringMap.Empty.Add(StackLabels.Namespace, Stack).Add(StackLabels.Image, ImageOf(name).Split('@')[0]),
+        Labels = StringMap.Empty.Add(StackLabels.Namespace, Stack).Add(StackLabels.Image, TagOf(name)),
         Mode = new() { Replicas = replicas },
         Update = new() { Order = UpdateOrder.StartFirst, FailureAction = OnFailure },
         Rollback = new() { Order = UpdateOrder.StartFirst },
