@@ -6,6 +6,8 @@ namespace Orchestrator.Tests.Unit.Deployments;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class SingleServiceHistoryTests
 {
+    private const string Dependency = "depends_on: {migrate: {condition: service_completed_successfully}}";
+
     private OneShotRig _rig = null!;
 
     private StackRevisions History => new(_rig.State, "shop");
@@ -42,6 +44,29 @@ public sealed class SingleServiceHistoryTests
     }
 
     [Test]
+    public async Task Its_success_is_no_fallback_for_a_service_whose_migration_has_failed()
+    {
+        _rig.Failing.Add("2");
+        await _rig.DeployAsync(File(2));
+        await DeployAsync("worker", File(2));
+        var deployed = DeployedVersions.SpecOf(_rig.State, _rig.State.ServiceNamed("shop_web")!);
+        Assert.That(deployed!.Template.Container.Image, Does.EndWith("app:1"));
+    }
+
+    [Test]
+    public async Task A_promotion_runs_an_older_registry_image_of_the_one_shot()
+    {
+        const string Promote = "stack deploy -d --resolve-image never --images-from default/trial shop";
+        var trial = File(2).Replace(Dependency, "", StringComparison.Ordinal);
+        await _rig.SucceedAsync("stack deploy -d --resolve-image never trial", trial);
+        await _rig.SucceedAsync(Promote, File(3));
+        _rig.Failing.Add("3");
+        await _rig.DeployAsync(File(3));
+        await _rig.SucceedAsync(Promote, File(3));
+        Assert.That(_rig.Runs, Is.EqualTo("1 2 3 2"));
+    }
+
+    [Test]
     public async Task An_unchanged_service_adds_no_revision_after_a_success()
     {
         await DeployAsync("worker", File(1));
@@ -53,7 +78,7 @@ public sealed class SingleServiceHistoryTests
           migrate: {image: 'app:{{version}}'}
           web:
             image: 'app:{{version}}'
-            depends_on: {migrate: {condition: service_completed_successfully} }
+            {{Dependency}}
           worker: {image: 'worker:1'}
         """;
 

@@ -54,6 +54,7 @@ public sealed class BuiltTagTests
     [TestCase("build:1 push:2 staging:3 deploy:2")]
     [TestCase("build:1 failed:2 deploy:1 interrupted:3 deploy:1 push:4 deploy:4")]
     [TestCase("push:1 deploy:1 failed:2 deploy:1")]
+    [TestCase("build:1 failed:2 other-service deploy:1")]
     [TestCase("build:1 registry:2 changed:1 deploy:2 deploy:2 always:2 build:3 deploy:3")]
     [TestCase("registry:1 build:2 deploy:2 registry:3 deploy:3 registry:1 deploy:1")]
     [TestCase("build:1 registry:2 build:1 deploy:1")]
@@ -182,6 +183,10 @@ public sealed class BuiltTagTests
                 case "build": await BuildAsync("shop", version); break;
                 case "staging": await BuildAsync("staging", version); break;
                 case "failed": await BuildAsync("shop", version, succeeds: false); break;
+                case "other-service":
+                    await _rig.OkAsync("stack deploy -d --resolve-image never -c - shop", DeploymentRig.Compose("db:"));
+                    await FinishAsync("shop");
+                    break;
                 case "interrupted": await PushAsync(PrivateImages.NameOf("blue", _tag), version, TagOrigins.Build); break;
                 case "push": await PushAsync(_tag, version, TagOrigins.Push); break;
                 case "untag": await UntagAsync(); break;

@@ -9,9 +9,25 @@ public static class DeployedVersions
 {
     /// <returns>null if no successful deployment has the service</returns>
     public static ServiceSpec? SpecOf(StateSnapshot state, Service service) =>
-        StackObjects.StackOf(service) is { } stack
-            ? SpecIn(new StackRevisions(state.In(service.Namespace), stack).LastSucceeded, service)
-            : null;
+        SpecIn(LastSuccessOf(state, service), service);
+
+    /// <summary>The last successful revision that does not hold the service from an unsuccessful one.</summary>
+    public static StackRevision? LastSuccessOf(StateSnapshot state, Service service)
+    {
+        if (StackObjects.StackOf(service) is not { } stack)
+            return null;
+        var history = new StackRevisions(state.In(service.Namespace), stack);
+        return history.All.LastOrDefault(revision => revision.HasSucceeded && !history.HasFailed(revision)
+            && (SpecIn(revision, service) is null
+                || OriginOf(history, revision, service.Spec.Name) is not { HasSucceeded: false }));
+    }
+
+    /// <summary>A revision also records the services that its deployment has not covered. Its outcome says nothing
+    /// about those.</summary>
+    /// <returns>the last revision up to this one that has covered the service; null if that has expired</returns>
+    public static StackRevision? OriginOf(StackRevisions history, StackRevision revision, string service) =>
+        history.All.LastOrDefault(old =>
+            old.Number <= revision.Number && old.Deployment?.Services.Contains(service) != false);
 
     public static ServiceSpec? SpecIn(StackRevision? revision, Service service) =>
         revision?.Services.FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name)?.Spec;

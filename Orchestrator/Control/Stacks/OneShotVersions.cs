@@ -22,12 +22,8 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
         if (StackObjects.StackOf(oneShot) is not { } stack || Includes(builtImages))
             return false;
         var revisions = new StackRevisions(before, stack);
-        var source = revisions.LastSucceeded;
-        // After another command has changed the image, a deployment returns to its own build.
-        if (revisions.All.LastOrDefault(revision => revision is { HasSucceeded: true, IsExternal: false }) is { } own
-            && (Includes(own.BuiltImages) || (RecordedIn(own) is { Spec: var spec } && !HasOtherImage(spec)
-                && DeployedImages.HasGeneratedName(spec, spec.Template.Container.Image))))
-            source = own;
+        // A deployment returns to its own build after other commands, and after deployments of other services.
+        var source = revisions.All.LastOrDefault(HasDeployedBuild) ?? revisions.LastSucceeded;
         // Without a successful revision, a deployment keeps the present image, which a rollback may have restored.
         if (WasHeld && RecordedIn(source) is null)
             source = revisions.Newest;
@@ -58,6 +54,10 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
         bool HasLeft(Service dependent) =>
             newest.Outcome == JobOutcome.Failed || HasLeftImageOf(newest, dependent) || Predates(newest, dependent);
     }
+
+    private bool HasDeployedBuild(StackRevision revision) => revision.HasSucceeded
+        && RecordedIn(revision) is { Spec: var spec } recorded && Includes([DeployedImages.Of(recorded)])
+        && (Includes(revision.BuiltImages) || DeployedImages.HasGeneratedName(spec, spec.Template.Container.Image));
 
     /// <summary>The records of a removed service are gone, but the stack's history has its later images.</summary>
     private ServiceSpec? LastSpecThatRan(StackRevisions revisions) => history?.Started is [.., var last]

@@ -17,7 +17,7 @@ public sealed record Release(ReleaseKind Kind)
     /// template changes follows a rotated secret or config.</summary>
     public ImmutableHashSet<string> Services { get; init; } = [];
 
-    /// <summary>The images that were built for this deployment.</summary>
+    /// <summary>The images that were built for this deployment, or that it takes from another stack.</summary>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
     public IReadOnlyList<ProjectFiles> Files { get; init; } = [];

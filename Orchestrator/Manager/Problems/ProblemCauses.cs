@@ -130,7 +130,7 @@ internal sealed class ProblemCauses
         var id = Problem.IdOf(ProblemKind.Deployment, Namespaces.Qualify(service.Namespace, stack));
         if (_byId.GetValueOrDefault(id) is not { } failure)
             return null;
-        var proven = new StackRevisions(_state.In(service.Namespace), stack).LastSucceeded?.Services
+        var proven = DeployedVersions.LastSuccessOf(_state, service)?.Services
             .FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name);
         var isNew = service.TemplateRevision > (proven?.Revision ?? 0);
         var serves = _state.ActiveTasksOf(service.Id)

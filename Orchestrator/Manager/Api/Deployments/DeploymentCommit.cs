@@ -63,7 +63,7 @@ internal sealed class DeploymentCommit
             var before = DryRun.Start.In(ns);
             RequireNoRunningJob(before);
             // A caller who may not update services affects one-shots only through a rotation.
-            var release = Release.Of(revision, DryRun.State.In(ns), MayUpdateServicesIn(ns) ? services[ns] : [], Files);
+            var release = DryRun.ReleaseOf(revision, ns, MayUpdateServicesIn(ns) ? services[ns] : [], Files);
             var oneShots = await OneShotWrites.StageAsync(DryRun, ns, release, ct);
             if (!MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
                 continue;

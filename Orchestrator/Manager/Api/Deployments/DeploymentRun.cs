@@ -86,7 +86,8 @@ internal sealed class DeploymentRun(ManagerContext manager, string stack, IEnume
         DryRunCluster dryRun, IStackWrites desired, IGrouping<string, string> services)
     {
         var (before, after) = (dryRun.Start.In(services.Key), dryRun.State.In(services.Key));
-        return new OneShotPlan(before, after, Release.Of(desired.Revision, after, services, Files)).Verdicts;
+        var release = dryRun.ReleaseOf(desired.Revision, services.Key, services, Files);
+        return new OneShotPlan(before, after, release).Verdicts;
     }
 }
 

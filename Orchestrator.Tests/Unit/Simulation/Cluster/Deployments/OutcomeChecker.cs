@@ -42,6 +42,8 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     {
         var (earlier, revisions) = (before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions));
         var command = model.Commands.Between(before, after)?.Command;
+        if (command is Command.Deploy { KeepsImages: true } deploy)
+            CheckKeptImages(before, after, deploy);
         foreach (var revision in new ViewChanges(before, after).Revisions.Written)
             Written(before, earlier.GetValueOrDefault(revision.Key), revision, command);
         var active = revisions.Values.Where(one => one is { IsExternal: false, Deployment.IsActive: true }).ToList();
@@ -111,6 +113,22 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var seen = old is null ? before : _decidedOn[(old.Key, old.Meta.Version)];
         foreach (var recorded in revision.Services.Where(one => proven.Contains(one.Spec.Name)))
             CheckReady(seen, revision, recorded.Spec);
+    }
+
+    /// <summary>"A failed deployment's build does not count."</summary>
+    private void CheckKeptImages(StateSnapshot before, StateSnapshot after, Command.Deploy deploy)
+    {
+        var history = before.All(StoredKinds.StackRevisions).Values.ToList();
+        foreach (var name in deploy.Specs.Select(spec => spec.Name).Where(deploy.Covers))
+        {
+            var image = ImageOf(after.ServiceNamed(name)!.Spec);
+            var origins = _revisions.Values.Where(revision => revision.Services
+                .Any(one => ImageOf(one.Spec) == image && _covered[revision.Number].Contains(one.Spec.Name))).ToList();
+            SafetyViolation.Unless(
+                !origins.TrueForAll(one => one.HasFailed && history.Exists(kept => kept.Number == one.Number))
+                || origins.Count == 0 || name == StackVersion.Database,
+                History, () => $"{name} keeps {image} of the failed revision {origins[0].Number}");
+        }
     }
 
     private void CheckReady(StateSnapshot state, StackRevision revision, ServiceSpec spec)

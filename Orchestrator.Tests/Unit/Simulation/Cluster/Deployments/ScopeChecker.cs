@@ -55,7 +55,10 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
         if (deploy.Source is { } source)
             CheckPromotion(source, deploy, covered);
         var awaited = Newest(after)!.Deployment!.Services;
-        foreach (var spec in covered)
+        var isUpToDate = ReferenceEquals(Newest(before), Newest(after)) // it only renews the record of a build
+            && Newest(after)!.Deployment!.State == DeploymentState.Succeeded
+            && !new ViewChanges(before, after).Services.Written.Any();
+        foreach (var spec in isUpToDate ? [] : covered)
             SafetyViolation.Unless(awaited.Contains(spec.Name), Requested, () => $"{spec.Name} is not awaited");
         if (deploy.Only is not { } named)
             return;
