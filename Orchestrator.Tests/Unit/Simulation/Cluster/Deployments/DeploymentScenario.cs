@@ -23,6 +23,7 @@ internal static class DeploymentScenario
         [
             new ScopeChecker(model.Commands, effects).Committed, model.Committed, outcomes.Committed,
             new TrafficChecker(model.Commands, effects).Committed,
+            new KeptRuleChecker(model.Commands, effects).Committed,
         ];
         cluster.Observers.Add((before, after) =>
         {

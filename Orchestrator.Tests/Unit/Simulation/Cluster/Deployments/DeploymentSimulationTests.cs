@@ -23,7 +23,7 @@ public sealed class DeploymentSimulationTests
     private static readonly string[] Effects =
     [
         .. CommandEffects, "rollback --to runs: failed revision", "promotion runs: image",
-        "promotion skips: unchanged",
+        "deployment keeps a manual rule", "rollback keeps a manual rule",
         "Succeeded", "Failed", "Superseded", "external Succeeded", "pruned", "waited for a migration", "rolled back",
         "route moved", "old port kept", "rule held", "reset", "restored to before the last run",
         "restored to after the last run", "deployment runs: image", "deployment runs: settings", "deployment runs: files",

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
@@ -96,6 +97,7 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
             case 16: DeployAllOrSome(Any([_last, .. _deployed])); break;
             case < 19: Rotate(); break;
             case < 21: CallWebhook(); break;
+            case < 24 when OneIn(3): Restrict(); break;
             case < 24: UpdateDirectly(); break;
             case < 28: RollBack(); break;
             case < 31: _database.Restore(); break;
@@ -195,10 +197,18 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         UpdateDirectly(Any(Worker, _last.Site), $"{Any(Images.Good, Images.Good, Images.Fails)}:direct{cluster.Time.Now}");
 
     public void UpdateDirectly(string name, string image) =>
-        _api.Send("", $"service update --image {image} {name}", manager => manager.State.ServiceNamed(name) is { } old
+        UpdateDirectly(name, $"--image {image}", spec => With(spec, container => container with { Image = image }));
+
+    private void Restrict() => UpdateDirectly(_last.Site, "--domain-allow-ip", spec => spec with
+    {
+        Labels = spec.Labels.SetItem(GatewayOptions.AllowedClients.Label, KeptRuleChecker.ManualList),
+    });
+
+    private void UpdateDirectly(string name, string flags, Func<ServiceSpec, ServiceSpec> change) =>
+        _api.Send("", $"service update {flags} {name}", manager => manager.State.ServiceNamed(name) is { } old
             ? ServiceWrites.UpdateAsync(
                 model.Commands.Marking(manager, () => new Command.UpdateDirectly()), new(name, old.Meta.Version),
-                With(old.Spec, container => container with { Image = image }), _ => "", None)
+                change(old.Spec), _ => "", None)
             : Task.CompletedTask);
 
     private void Rotate()
