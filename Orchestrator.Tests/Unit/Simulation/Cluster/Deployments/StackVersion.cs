@@ -24,7 +24,7 @@ internal sealed record StackVersion(int Number)
 
     public static ImmutableArray<string> Sites { get; } = ["shop_web", "shop_site"];
 
-    /// <summary>It is for <see cref="Staging"/>, which has no database, no secret and one replica of the site.</summary>
+    /// <summary><see cref="Staging"/> has no database, no secret, and one replica of the site.</summary>
     public bool IsStaging { get; init; }
 
     public string Namespace => IsStaging ? Staging : Namespaces.Default;
@@ -57,7 +57,7 @@ internal sealed record StackVersion(int Number)
     /// <summary>The number of the migration's image, if it is not that of the others.</summary>
     public int? MigrationNumber { get; init; }
 
-    /// <summary>The files have <c>build</c> sections with fixed image names, instead of a tag for each version.</summary>
+    /// <summary>The files have <c>build</c> sections with fixed tags, instead of one for each version.</summary>
     public bool IsBuilt { get; init; }
 
     public FailureAction OnFailure { get; init; }
