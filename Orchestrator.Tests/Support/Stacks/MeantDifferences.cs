@@ -38,6 +38,7 @@ internal static class MeantDifferences
     /// <summary>Stacks that Docker rejects and swarmnet deploys, with the reason.</summary>
     private static readonly Dictionary<string, string> ToDeploy = new()
     {
+        ["depends-on-condition"] = "it needs a build, and only a manager knows whether the stack has one",
         ["config-changed"] = "only the cluster knows that the config has another content",
         ["elk-bridge"] = "in place of the driver bridge comes one that joins all nodes",
         ["forbidden"] = "extends works, and volume_driver is warned about",
@@ -55,8 +56,8 @@ internal static class MeantDifferences
     public static bool IsRefused(string name, bool byDocker) =>
         ToRefuse.ContainsKey(name) || (byDocker && !ToDeploy.ContainsKey(name));
 
-    /// <summary>Whether a stack that can be planned has a key that isolates, and is not applied.</summary>
-    public static bool IsRefusedByManagers(string name) => Has(name, Unapplied);
+    /// <summary>Whether a stack that can be planned needs a build, or has a key that isolates and is not applied.</summary>
+    public static bool IsRefusedByManagers(string name) => name == "depends-on-condition" || Has(name, Unapplied);
 
     /// <param name="found">a difference: the path in the stack, and the expected and actual values</param>
     public static bool Has(string name, string found) =>

@@ -3,7 +3,6 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Tests.Unit.Access;
 using Orchestrator.Tests.Unit.Deployments;
 
 namespace Orchestrator.Tests.Unit.Images;
