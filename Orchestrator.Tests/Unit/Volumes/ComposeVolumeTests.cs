@@ -1,9 +1,5 @@
-using System.Net;
-using System.Net.Http.Json;
 using Orchestrator.Client.CommandLine;
-using Orchestrator.Client.Transport;
 using Orchestrator.Tests.Support.CommandLine;
-using Orchestrator.Tests.Unit.Access;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -18,21 +14,24 @@ public sealed class ComposeVolumeTests
     private const string Shared = "image: app, volumes: ['data:/data'], deploy: {replicas: 3}";
 
     private CommandCluster _commands = null!;
-    private bool _areImagesUnknown;
+    private RegistryServer _registry = null!;
 
     [SetUp]
     public async Task StartAsync()
     {
         _commands = await CommandCluster.StartAsync();
-        _commands.NamesHost = false;
-        _commands.ChangeClient = context => context with
-        {
-            FixedAddress = ApiAddress.Parse(_commands.Host.TcpAddress()) with { Decorate = inner => new Images(inner, this) },
-        };
+        _registry = await RegistryServer.StartAsync();
+        _registry.Push("app", "latest", "linux/amd64");
+        _registry.MoreConfig = ""","Volumes":{"/store/":{}}""";
+        _registry.Push("db", "latest", "linux/amd64");
     }
 
     [TearDown]
-    public async Task StopAsync() => await _commands.DisposeAsync();
+    public async Task StopAsync()
+    {
+        await _commands.DisposeAsync();
+        await _registry.DisposeAsync();
+    }
 
     [Test]
     public async Task Each_replica_keeps_its_anonymous_volumes_and_those_of_its_image()
@@ -41,7 +40,7 @@ public sealed class ComposeVolumeTests
         Assert.That(await DeployAsync(Service), Does.Contain("shop_app /store -> shop_app.store-N").And.Not.Contain("Warning"));
         var copies = _commands.Cluster.Copies;
         Assert.That(copies.Select(copy => copy.Split(' ')[0]), Is.EquivalentTo(["shop_app.cache-1", "shop_app.cache-2", "shop_app.store-1", "shop_app.store-2"]));
-        _areImagesUnknown = true;
+        _registry.Instead = http => Task.FromResult(http.Response.StatusCode = 404);
         Assert.That(await DeployAsync($"{Service}, environment: [A=1]"), Is.Empty);
         Assert.That(_commands.Cluster.Copies, Is.EqualTo(copies));
         Assert.That(_commands.Cluster.State.Service(_commands.IdOf("app"))!.Spec.Template.Container.Mounts, Has.Length.EqualTo(2));
@@ -50,7 +49,7 @@ public sealed class ComposeVolumeTests
     [Test]
     public async Task The_volumes_of_an_image_that_cannot_be_read_are_left_to_the_managers()
     {
-        _areImagesUnknown = true;
+        _registry.Instead = http => Task.FromResult(http.Response.StatusCode = 404);
         Assert.That(await DeployAsync("image: db"), Does.Not.Contain("Warning"));
         Assert.That(DataDefaults.ApplyTo(_commands.Cluster.State.Services.Values.Single().Spec));
     }
@@ -181,18 +180,5 @@ public sealed class ComposeVolumeTests
     }
 
     private Task<CliOutcome> RunAsync(string service, string key, string command = Deploy) => _commands.RunAsync(
-        command, $"{key}\nservices: {{app: {{{service} }} }}\nvolumes: {{data: {{}}, old: {{external: true}} }}");
-
-    private sealed class Images(HttpMessageHandler inner, ComposeVolumeTests test) : DelegatingHandler(inner)
-    {
-        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            if (!request.RequestUri!.AbsolutePath.EndsWith("/images/volumes", StringComparison.Ordinal))
-                return base.Send(request, cancellationToken);
-            string[] paths = request.RequestUri.Query.StartsWith("?name=db", StringComparison.Ordinal) ? ["/store/"] : [];
-            return test._areImagesUnknown
-                ? new(HttpStatusCode.NotFound) { Content = JsonContent.Create(new { message = "no such image" }) }
-                : new(HttpStatusCode.OK) { Content = new StringContent(System.Text.Json.JsonSerializer.Serialize(new { Paths = paths })) };
-        }
-    }
+        command, $"{key}\nservices: {{app: {{{service.Replace("image: ", $"image: {_registry.Host}/")} }} }}\nvolumes: {{data: {{}}, old: {{external: true}} }}");
 }
