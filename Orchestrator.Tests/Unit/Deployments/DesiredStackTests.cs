@@ -25,7 +25,7 @@ public sealed class DesiredStackTests
     public async Task StopAsync() => await _rig.DisposeAsync();
 
     [Test]
-    public async Task A_deployment_makes_one_request_and_manifests_make_two([Values] bool hasManifests)
+    public async Task A_deployment_makes_two_requests([Values] bool hasManifests)
     {
         var file = hasManifests ? Secret("env", "A: one") + Deployment("web") + Object("Namespace", "red") + InNamespace("red", Deployment("db")) : Shop(1);
         await _rig.OkAsync(Deploy, file);
@@ -36,7 +36,7 @@ public sealed class DesiredStackTests
             return send();
         };
         await _rig.OkAsync(Deploy, file);
-        Assert.That(requests, Is.EqualTo(hasManifests ? (string[])["manifest-state", "deploy"] : ["deploy"]));
+        Assert.That(requests, Is.EqualTo((string[])[hasManifests ? "manifest-state" : "features", "deploy"]));
     }
 
     [Test]
@@ -52,7 +52,7 @@ public sealed class DesiredStackTests
             return send();
         };
         await _rig.OkAsync("stack deploy --resolve-image never -c - shop", file);
-        Assert.That(requests, Is.EqualTo((string[])["deploy", "deployment"]));
+        Assert.That(requests, Is.EqualTo((string[])["features", "deploy", "deployment"]));
     }
 
     [Test]

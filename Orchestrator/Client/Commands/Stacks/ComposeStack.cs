@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.ProjectPaths;
 using Orchestrator.Client.Stacks;
 
@@ -34,6 +35,8 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
         var project = plan.ProjectPaths.IsEmpty ? null : await cli.Api.GetProjectStateAsync(plan.Name, ct);
         if (project is not null)
             plan = await StackPaths.ResolveMountsAsync(cli, plan, project, ct);
+        else if (!deployment.IsDryRun) // a submission is retried, but a wrong address must fail at once
+            await cli.Api.GetFeaturesAsync(ct);
         var document = await StackDocument.OfAsync(cli, [StackDocument.Of(plan)], ct) with
         {
             Semantics = plan.Semantics switch
