@@ -43,12 +43,13 @@ public sealed class SingleServiceHistoryTests
         Assert.That(History.Newest!.HasSucceeded, Is.False);
     }
 
-    [Test]
-    public async Task Its_success_is_no_fallback_for_a_service_whose_migration_has_failed()
+    [TestCase(1), TestCase(11)]
+    public async Task Its_success_is_no_fallback_for_a_service_whose_migration_has_failed(int deployments)
     {
         _rig.Failing.Add("2");
         await _rig.DeployAsync(File(2));
-        await DeployAsync("worker", File(2));
+        for (var count = 1; count <= deployments; count++)
+            await DeployAsync("worker", File(2).Replace("worker:1", $"worker:{count}", StringComparison.Ordinal));
         var deployed = DeployedVersions.SpecOf(_rig.State, _rig.State.ServiceNamed("shop_web")!);
         Assert.That(deployed!.Template.Container.Image, Does.EndWith("app:1"));
     }

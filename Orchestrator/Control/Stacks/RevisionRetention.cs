@@ -18,8 +18,25 @@ internal static class RevisionRetention
             revisions is [.., { HasSucceeded: false } newest] ? newest.RollbackTo : null, // it may be retried
         ];
         var expired = revisions.Where(revision => !revision.IsUnfinished).SkipLast(MaxKept)
-            .Where(revision => !rollbackTargets.Contains(revision.Number) && !IsBeingRolledOut(revision));
+            .Where(revision => !rollbackTargets.Contains(revision.Number) && !IsBeingRolledOut(revision))
+            .Where(revision => !ShowsUnprovenService(revision, revisions));
         return revisions.ExceptBy(expired.Select(revision => revision.Number), revision => revision.Number).ToList();
+    }
+
+    /// <summary>Whether a later successful revision has a service from this unsuccessful one, without having deployed
+    /// it. Only this revision shows that the service's version has never worked.</summary>
+    private static bool ShowsUnprovenService(StackRevision revision, List<StackRevision> all)
+    {
+        if (revision is not { HasSucceeded: false, Deployment: { } deployment })
+            return false;
+        var unproven = deployment.Services.ToHashSet(StringComparer.Ordinal);
+        foreach (var later in all.Where(other => other.Number > revision.Number))
+        {
+            unproven.ExceptWith(later.Deployment?.Services ?? deployment.Services);
+            if (later.HasSucceeded && later.Services.Any(service => unproven.Contains(service.Spec.Name)))
+                return true;
+        }
+        return false;
     }
 
     /// <summary>An external revision records a change such as <c>service update</c>. Its <c>Deployment</c> record only
