@@ -38,7 +38,7 @@ public sealed class BuiltImageTests
 
     [Test]
     public async Task A_diff_builds_but_pushes_nothing() => Assert.That(
-        await BuildAsync("red", "build: .", flags: "--dry-run --build"), Does.Contain("Building web").And.Not.Contain("node"));
+        await BuildAsync("red", "build: .", command: "diff"), Does.Contain("Building web").And.Not.Contain("node"));
 
     [TestCase("default", "nginx", "swarmnet-ns_default_nginx:latest")]
     [TestCase("red", "reg.test:5000/a/b:V1", "swarmnet-ns_red_reg.test-5000__a__b:V1")]
@@ -208,10 +208,11 @@ public sealed class BuiltImageTests
 
     /// <returns>the error output; the nodes take no images, so an accepted push ends with "no node received"</returns>
     private async Task<string> BuildAsync(
-        string space, string service, string role = "admin", string flags = "--build", string? limit = null, string header = "")
+        string space, string service, string role = "admin", string flags = "--build", string? limit = null, string header = "",
+        string command = "deploy")
     {
         var user = await _host.CreateUserAsync("builder", role == "admin" ? role : $"{role}:{space}");
-        var outcome = await user.RunLineAsync($"-n {space} stack deploy {flags} shop", context => context with
+        var outcome = await user.RunLineAsync($"-n {space} stack {command} {flags} shop", context => context with
         {
             Variable = name => name == "COMPOSE_PARALLEL_LIMIT" ? limit : context.Variable(name),
             ReadFile = path => path == "/compose.yaml"

@@ -21,7 +21,7 @@ internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposab
     private readonly ConcurrentDictionary<string, LocalExport> _unpushed = new(StringComparer.Ordinal);
 
     private readonly ConcurrentQueue<LocalExport> _exports = new();
-    private readonly LocalBuilds _localBuilds = new(cli);
+    private readonly LocalBuilds _localBuilds = new(cli, isDryRun);
     private string _namespace = "";
 
     /// <inheritdoc cref="DesiredStackDto.BuiltImages"/>

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Stacks.Builds;
 /// <summary>Runs builds concurrently in the local Docker engine.</summary>
 /// <remarks>Each image also gets a temporary tag, because its name in the Compose file may refer to an earlier or a
 /// concurrent build.</remarks>
-internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
+internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposable
 {
     /// <summary>Docker Compose reads it too.</summary>
     private const string LimitVariable = "COMPOSE_PARALLEL_LIMIT";
@@ -21,7 +21,7 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
     private readonly ConcurrentQueue<string> _temporaryTags = new();
     private readonly List<Task> _cleanups = [];
 
-    private bool IsQuiet => cli.IsOn("--quiet");
+    private bool IsQuiet => !isDryRun && cli.IsOn("--quiet"); // stack diff has no such flag
 
     /// <summary>Receives a build and its temporary tag.</summary>
     /// <param name="image">null if only an export can describe it</param>
