@@ -15,7 +15,7 @@ internal static class PlanView
         foreach (var service in plan.Services)
             services[service.Spec.Name!] = Seen(service);
         var networks = new JsonObject();
-        foreach (var request in plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>())
+        foreach (var request in plan.Networks.Select(network => network.Spec).OfType<NetworkCreateDto>())
             networks[request.Name!] = JsonSerializer.SerializeToNode(request, WireJson.Default.NetworkCreateDto);
         var seen = new JsonObject
         {

@@ -90,7 +90,7 @@ public sealed class ComposeSemanticsTests
             services: {app: {image: x} }
             networks: {default: {ipam: {config: [{subnet: 172.22.1.0/24}, {subnet: "fd11:1::/64"}]}, {{keys}} } }
             """);
-        Assert.That((plan.Networks.Single().Request!.Ipam!.Config!.Count, plan.Warnings.Length), Is.EqualTo((subnets, warnings)));
+        Assert.That((plan.Networks.Single().Spec!.Ipam!.Config!.Count, plan.Warnings.Length), Is.EqualTo((subnets, warnings)));
     }
 
     [Test]

@@ -57,8 +57,8 @@ public sealed class ComposeStoryTests
         foreach (var warning in plan.Warnings)
             sb.Append(warning).Append('\n');
         foreach (var network in plan.Networks)
-            Print(sb, "", $"network {network.Name}", network.Request is null
-                ? "external" : JsonSerializer.SerializeToNode(network.Request, WireJson.Default.NetworkCreateDto));
+            Print(sb, "", $"network {network.Name}", network.Spec is null
+                ? "external" : JsonSerializer.SerializeToNode(network.Spec, WireJson.Default.NetworkCreateDto));
         foreach (var content in plan.Secrets.Concat(plan.Configs))
             sb.Append(content.Name).Append(" = ")
                 .Append(content.Request is null ? "external" : Encoding.UTF8.GetString(content.Request.Data!.Value.Span).Trim()).Append('\n');

@@ -199,7 +199,7 @@ public sealed class ComposeSupportTests
             foreach (var service in plan.Services)
                 if (UnappliedKeys.Of(ServiceSpecMapper.FromDto(service.Spec)) is [var key, ..])
                     return $"[cannot be applied](#keys-that-isolate): {UnappliedKeys.AdviceFor(key)}";
-            foreach (var network in plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>())
+            foreach (var network in plan.Networks.Select(network => network.Spec).OfType<NetworkCreateDto>())
                 NetworkMapper.FromDto(network);
             foreach (var secret in plan.Secrets.Select(file => file.Request).OfType<TaskFileSpecDto>())
                 SecretOrConfigMapper.FromDto(FileKind.Secret, default, secret);
@@ -217,7 +217,7 @@ public sealed class ComposeSupportTests
     [
         .. plan.Services.Select(service => JsonSerializer.Serialize(service.Spec, WireJson.Default.ServiceSpecDto)),
         .. plan.Backups.Select(one => JsonSerializer.Serialize(one.Policy, VolumeBackupJson.Wire.BackupPolicyDto)),
-        .. plan.Networks.Select(network => network.Request is { } request
+        .. plan.Networks.Select(network => network.Spec is { } request
             ? JsonSerializer.Serialize(request, WireJson.Default.NetworkCreateDto) : network.Name),
         .. plan.Secrets.Concat(plan.Configs).Select(file => file.Request is { } request
             ? JsonSerializer.Serialize(request, WireJson.Default.TaskFileSpecDto) : file.Name),

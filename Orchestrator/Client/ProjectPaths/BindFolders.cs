@@ -16,7 +16,7 @@ internal static class BindFolders
 
     public static void Create(Invocation cli, List<string> folders, IEnumerable<BoundPathDto> remotePaths)
     {
-        var onOtherNodes = remotePaths.Where(path => !StackPaths.IsBoundToManager(path)).Select(path => path.Source);
+        var onOtherNodes = remotePaths.Where(path => !path.Local).Select(path => path.Source);
         foreach (var folder in folders.ExceptBy(onOtherNodes, StackPaths.Normalize))
             try
             {

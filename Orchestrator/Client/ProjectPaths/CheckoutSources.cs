@@ -69,7 +69,7 @@ internal static class CheckoutSources
         Invocation cli, FolderCopies copies, string folder, BoundPathDto old, string name, string newSource)
     {
         // This host can judge only paths on its own node. A path that is bound to no node may be on this one.
-        var isOnManager = StackPaths.IsBoundToManager(old);
+        var isOnManager = old.Local;
         var isOnOtherNode = !isOnManager && old.Node.Length > 0;
         if (isOnOtherNode || !StackPaths.IsOnDaemonHost(cli, folder))
             return false;

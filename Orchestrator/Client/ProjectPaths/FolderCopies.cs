@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.ProjectPaths;
@@ -58,8 +57,8 @@ internal sealed class FolderCopies(Invocation cli, string project)
         if (node.Length > 0 && cli.Context.PathExists(path))
             return null;
         // The path may be on another node, or inside a folder that this user cannot enter.
-        var found = await OptionalCall.TryAsync(() => cli.Api.FindPathsAsync([path], ct), e => e.Status == 403);
-        var nodes = (found?.Nodes ?? []).Where(name => node.Length == 0 || name == node).ToList();
+        var found = await cli.Api.FindPathsAsync([path], ct);
+        var nodes = found.Nodes.Where(name => node.Length == 0 || name == node).ToList();
         return nodes.Count == 0 ? null : $" on {string.Join(", ", nodes)}";
     }
 

@@ -60,9 +60,6 @@ internal static class StackPaths
         };
     }
 
-    /// <summary>Whether the path is pinned to the manager that the CLI is connected to.</summary>
-    public static bool IsBoundToManager(BoundPathDto path) => path.Local;
-
     /// <summary>Whether the CLI runs on the daemon's host. The web UI uses the socket too, but sees no files.</summary>
     public static bool IsOnDaemonHost(Invocation cli, string folder) =>
         cli.Address.SocketPath is not null && cli.Context.PathExists(folder);

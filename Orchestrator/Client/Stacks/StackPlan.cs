@@ -9,21 +9,19 @@ public sealed record StackPlan
     public required ImmutableArray<PlannedService> Services { get; init; }
 
     /// <summary>Only the networks that are in use.</summary>
-    public required ImmutableArray<PlannedNetwork> Networks { get; init; }
+    public required ImmutableArray<DesiredNetworkDto> Networks { get; init; }
 
     public required ImmutableArray<PlannedFile> Secrets { get; init; }
 
     public required ImmutableArray<PlannedFile> Configs { get; init; }
 
     /// <summary>DNS names for groups of services, like Kubernetes Services.</summary>
-    public ImmutableArray<PlannedServiceName> ServiceNames { get; init; } = [];
+    public ImmutableArray<DesiredServiceNameDto> ServiceNames { get; init; } = [];
 
     public ImmutableArray<PlannedBackup> Backups { get; init; } = [];
 
     /// <summary>The names of the services that the files define, but whose profiles are not enabled.</summary>
     public ImmutableHashSet<string> DisabledServices { get; init; } = [];
-
-    public bool IsFromManifests { get; init; }
 
     public Semantics Semantics { get; init; }
 
@@ -113,23 +111,11 @@ public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments
     public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;
 }
 
-/// <param name="Request">null for an external network, which must exist</param>
-public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, SourceLocation Location)
-{
-    /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
-    public bool IsShared { get; init; }
-
-    /// <summary>The files do not state it, so an existing network may differ.</summary>
-    public bool IsAttachableByDefault { get; init; }
-}
-
 /// <summary>The volume that a mount's key chooses for its project path.</summary>
 public sealed record PlannedPathVolume(string Name, SourceLocation Location)
 {
     public const string Key = "x-swarmnet-volume";
 }
-
-public sealed record PlannedServiceName(ServiceNameSpecDto Spec, SourceLocation Location);
 
 /// <param name="Origin">the Kubernetes object that declares the policy; empty in a Compose file</param>
 public sealed record PlannedBackup(BackupPolicyDto Policy, SourceLocation Location, string Origin = "");

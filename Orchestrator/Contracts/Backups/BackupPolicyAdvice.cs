@@ -1,16 +1,31 @@
-using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Contracts;
 
+/// <summary>Warns that a stack command leaves a volume's existing snapshots without a backup policy.</summary>
 public static class BackupPolicyAdvice
 {
-    public static BackupAdvice Advice(this BackupPolicyDto policy)
+    public static string RemovalWarning(this BackupPolicyDto policy) =>
+        $"volume {policy.Volume} will no longer be backed up. {SnapshotHint(policy.Volume, policy.Repository)}";
+
+    /// <returns>null if the repository and its password secret are unchanged</returns>
+    public static string? MoveWarning(this BackupPolicyDto policy, string location, string passwordSecret) =>
+        (policy.Repository.Location, policy.Repository.PasswordSecret) == (location, passwordSecret)
+            ? null
+            : $"volume {policy.Volume} gets another backup repository or password secret. "
+                + SnapshotHint(policy.Volume, policy.Repository);
+
+    private static string SnapshotHint(string volume, BackupRepositoryDto repository)
     {
-        var repository = policy.Repository;
-        return new(policy.Volume, repository.Location, repository.PasswordSecret)
-        {
-            AccessKeySecret = repository.AccessKeySecret, SecretKeySecret = repository.SecretKeySecret,
-            Region = repository.Region, HasCertificates = repository.CaCertificates is { Length: > 0 },
-        };
+        (string Flag, string? Value)[] flags =
+        [
+            ("--repository", repository.Location), ("--password-secret", repository.PasswordSecret),
+            ("--access-key-secret", repository.AccessKeySecret), ("--secret-key-secret", repository.SecretKeySecret),
+            ("--region", repository.Region), ("--repository-ca", repository.CaCertificates is [_, ..] ? "FILE" : null),
+        ];
+        var arguments = flags.Where(flag => flag.Value is { Length: > 0 })
+            .Select(flag => $"{flag.Flag} {ShellWords.Quote(flag.Value!)}");
+        return "Its existing snapshots are kept, so keep their password. While the secrets exist, list them with "
+            + $"swarmnet volume snapshots {string.Join(' ', arguments)} {ShellWords.Quote(volume)}";
     }
 }

@@ -79,8 +79,7 @@ public sealed class ComposeVolumes(
     }
 
     private static MountDto AsSingleCopy(MountDto mount) =>
-        mount is { Type: "volume", Source.Length: > 0 }
-        && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver
+        mount is { Type: "volume", Source.Length: > 0 } && !mount.IsScratch()
         && !mount.Source.Contains(Slot, StringComparison.Ordinal)
             ? WithLabel(mount, ContainerOptions.SingleCopyLabel, "true")
             : mount;

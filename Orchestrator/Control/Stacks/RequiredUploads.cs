@@ -11,10 +11,8 @@ public static class RequiredUploads
     /// </summary>
     /// <param name="requested">its deployment names the services that are to get files</param>
     public static ImmutableArray<string> ToStore(StateSnapshot state, StackRevision requested) =>
-        requested.Deployment is not { } deployment
-            ? []
-            : [.. deployment.UploadServices.Distinct()
-                .Where(name => state.ServiceNamed(name)?.Spec.Template.HasUploads() == true)];
+        [.. requested.Deployment!.UploadServices.Distinct()
+            .Where(name => state.ServiceNamed(name)?.Spec.Template.HasUploads() == true)];
 
     public static bool AreMissing(StateSnapshot state, ServiceTask task) =>
         Restarts.DesiredOf(state, task) == TaskState.Running

@@ -54,6 +54,6 @@ internal sealed record AppliedPlan(
         {
             Name = StackNames.Applied, Services = [], Networks = [], Secrets = [], Configs = [], Warnings = [],
         };
-        return new(stack with { IsFromManifests = true, Warnings = plan.Warnings }, nsPlan?.Quota, invalid);
+        return new(stack with { Warnings = plan.Warnings }, nsPlan?.Quota, invalid);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class HelmRelease
 
     public HelmRelease(NamespacePlan ns, NamespaceObjectsDto state)
     {
-        var stack = ns.Stack with { IsFromManifests = true };
+        var stack = ns.Stack;
         (_hooks, _stored) = (new ChartHooks(ns), state);
         _deployed = state.Services.Where(service => StackNames.Of(service) == stack.Name)
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);

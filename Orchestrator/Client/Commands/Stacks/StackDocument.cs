@@ -36,24 +36,10 @@ internal static class StackDocument
     public static DesiredNamespaceDto Of(StackPlan plan) => new()
     {
         Services = [.. plan.Services.Select(service => service.ToDto())],
-        Networks =
-        [
-            .. plan.Networks.Select(network => new DesiredNetworkDto
-            {
-                Name = network.Name,
-                Spec = network.Request,
-                Location = $"{network.Location}",
-                Shared = network.IsShared,
-                AttachableByDefault = network.IsAttachableByDefault,
-            }),
-        ],
+        Networks = plan.Networks,
         Secrets = [.. plan.Secrets.Select(Of)],
         Configs = [.. plan.Configs.Select(Of)],
-        ServiceNames =
-        [
-            .. plan.ServiceNames.Select(one =>
-                new DesiredServiceNameDto { Spec = one.Spec, Location = $"{one.Location}" }),
-        ],
+        ServiceNames = plan.ServiceNames,
         BackupPolicies =
         [
             .. plan.Backups.Select(one =>

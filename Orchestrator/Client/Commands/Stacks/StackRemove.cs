@@ -85,7 +85,7 @@ internal static class StackRemove
         var networks = await cli.Api.ListNetworksAsync(filter, ct);
         var names = await cli.Api.ListVisibleServiceNamesAsync(filter, ct);
         var policies = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
-        cli.Warn([.. policies.Select(policy => policy.Advice().Removed())]);
+        cli.Warn([.. policies.Select(policy => policy.RemovalWarning())]);
         return
         [
             .. policies.Select(obj => new StackItem(

@@ -34,7 +34,7 @@ internal static class NamespaceTranslation
             Services = [.. set.Workloads.Select(workload => workload.ToService(set))],
             ServiceNames = [.. services.Select(service => service.Planned)],
             Networks = users.FirstOrDefault() is { } user
-                ? [new PlannedNetwork(ObjectSet.Network, network, user.Root.Location) { IsShared = true }]
+                ? [new() { Name = network.Name, Spec = network, Location = $"{user.Root.Location}", Shared = true }]
                 : [],
             Secrets = files.Planned(KeyFiles.Secret),
             Configs = files.Planned(KeyFiles.ConfigMap),

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Kubernetes.Schema;
-using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
 
@@ -30,7 +29,7 @@ internal sealed class ServiceTranslation
         Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(ResolvePort)];
         var translated = TranslateSpec(set, isExternal, isHeadless);
-        Planned = new PlannedServiceName(translated, manifest.Root.Location);
+        Planned = new() { Spec = translated, Location = $"{manifest.Root.Location}" };
         if (ServiceNameRules.ProblemOf(translated) is { } problem)
             spec.Error(problem);
     }
@@ -41,7 +40,7 @@ internal sealed class ServiceTranslation
 
     public ServicePort[] Ports { get; }
 
-    public PlannedServiceName Planned { get; }
+    public DesiredServiceNameDto Planned { get; }
 
     /// <summary>If the Service selects one StatefulSet pod: the name, such as <c>swarmnet.slot=2</c>, that makes a
     /// published port route to only that replica. Otherwise null.</summary>

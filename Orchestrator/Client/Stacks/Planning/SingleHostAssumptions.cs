@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal static class SingleHostAssumptions
 {
     public static void Warn(
-        ImmutableArray<PlannedService> services, ImmutableArray<PlannedNetwork> networks, ProblemList problems)
+        ImmutableArray<PlannedService> services, ImmutableArray<DesiredNetworkDto> networks, ProblemList problems)
     {
         var separable =
             from caller in services
@@ -26,7 +26,7 @@ internal static class SingleHostAssumptions
             foreach (var service in services.Where(service => service != proxy && HasUnstableHostname(service)))
                 problems.Warning(service.Location, $"services.{service.Key}.hostname", "this name gets a new address "
                     + $"with each task, and {proxy.Key} may resolve it only once: use the name {service.Key} there");
-        var unattachable = networks.Where(network => network.Request is { Attachable: false })
+        var unattachable = networks.Where(network => network.Spec is { Attachable: false })
             .Select(network => network.Name).ToList();
         foreach (var service in services
             .Where(service => MayStartContainers(service) && IsOnlyOn(service, unattachable)))

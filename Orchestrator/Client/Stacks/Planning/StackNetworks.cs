@@ -9,8 +9,8 @@ internal sealed class StackNetworks
 
     private const string Overlay = "overlay";
 
-    private readonly SortedDictionary<string, PlannedNetwork> _known = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, DesiredNetworkDto> _known = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, DesiredNetworkDto> _used = new(StringComparer.Ordinal);
     private readonly HashSet<string> _withIsolatingOptions = new(StringComparer.Ordinal);
     private readonly ProblemList _problems;
     private readonly bool _isAttachable;
@@ -27,11 +27,14 @@ internal sealed class StackNetworks
         {
             Name = naming.NameOf(Default), Driver = Overlay, Attachable = isAttachable, Labels = naming.Label(null),
         };
-        _known.TryAdd(Default, new(request.Name, request, root.Location) { IsAttachableByDefault = isAttachable });
+        _known.TryAdd(Default, new()
+        {
+            Name = request.Name, Spec = request, Location = $"{root.Location}", AttachableByDefault = isAttachable,
+        });
     }
 
     /// <summary>A network appears once, even if two keys refer to it.</summary>
-    public ImmutableArray<PlannedNetwork> Used => [.. _used.Values.DistinctBy(network => network.Name)];
+    public ImmutableArray<DesiredNetworkDto> Used => [.. _used.Values.DistinctBy(network => network.Name)];
 
     /// <summary>Whether the network has bridge options that would isolate its services, and are not applied.</summary>
     public bool LosesIsolation(string key) => _withIsolatingOptions.Contains(key);
@@ -49,10 +52,10 @@ internal sealed class StackNetworks
         return network.Name;
     }
 
-    private PlannedNetwork Plan(string key, Section network, StackNaming naming)
+    private DesiredNetworkDto Plan(string key, Section network, StackNaming naming)
     {
         if (ExternalName.Of(network, key) is { } external)
-            return new PlannedNetwork(StackNaming.WithoutDots(external), null, network.LocationOf("external"));
+            return new() { Name = StackNaming.WithoutDots(external), Location = $"{network.LocationOf("external")}" };
         var name = network.Text("name") is { } given ? StackNaming.WithoutDots(given) : naming.HostNameOf(key);
         StackNaming.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
@@ -79,9 +82,10 @@ internal sealed class StackNetworks
             Labels = naming.Label(network.Map("labels")),
         };
         network.ReportUnknownKeys();
-        return new PlannedNetwork(name, request, network.Location)
+        return new()
         {
-            IsAttachableByDefault = _isAttachable && !network.Has("attachable"),
+            Name = name, Spec = request, Location = $"{network.Location}",
+            AttachableByDefault = _isAttachable && !network.Has("attachable"),
         };
     }
 

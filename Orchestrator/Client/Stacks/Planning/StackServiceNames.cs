@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Plans <c>x-swarmnet-names</c>: DNS names that resolve to services, like Kubernetes Services.</summary>
 internal static class StackServiceNames
 {
-    public static ImmutableArray<PlannedServiceName> Plan(
+    public static ImmutableArray<DesiredServiceNameDto> Plan(
         Section root, Stack stack, ImmutableArray<PlannedService> services)
     {
         var names = root.Children("x-swarmnet-names").ToArray();
@@ -14,7 +14,7 @@ internal static class StackServiceNames
     }
 
     /// <param name="defined">the keys of all services, including those of inactive profiles</param>
-    private static PlannedServiceName Plan(
+    private static DesiredServiceNameDto Plan(
         string key, Section name, Stack stack, ImmutableArray<PlannedService> services, string[] defined)
     {
         var networkKey = name.Text("network") ?? StackNetworks.Default;
@@ -46,7 +46,7 @@ internal static class StackServiceNames
             name.Error(problem);
         else if (spec is { Services: [], ExternalName: null or "" })
             name.Error("leads nowhere: set \"services\" or \"external_name\"");
-        return new PlannedServiceName(spec, name.Location);
+        return new() { Spec = spec, Location = $"{name.Location}" };
     }
 
     private static List<ServiceNamePortDto> PortsOf(Section name)

@@ -47,9 +47,6 @@ internal sealed class DeploymentCommit
 
     public List<OneShotVerdict> OneShotVerdicts { get; } = [];
 
-    public static ApiException TooManyConflicts(string stack) =>
-        ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
-
     /// <param name="order">the search that has staged the writes, in an order in which they succeed</param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
     /// <returns>false after a conflict with a concurrent change</returns>

@@ -78,7 +78,7 @@ internal sealed class DeploymentRun(ManagerContext manager, string stack, IEnume
             if (await commit.TryStoreAsync(search, desired, services, ct))
                 return (desired, outcome with { Commit = commit, OneShots = commit.OneShotVerdicts });
         }
-        throw DeploymentCommit.TooManyConflicts(stack);
+        throw ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
     }
 
     /// <param name="services">those of one namespace</param>

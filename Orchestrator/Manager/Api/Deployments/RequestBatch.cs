@@ -32,9 +32,9 @@ internal sealed class RequestBatch : IStackWrites
             BuiltImages = [.. deployment.BuiltImages ?? []],
             CheckedServices =
                 [.. _requests.Where(one => deployment.ListsUnappliedKeys && one.WritesService).Select(one => one.Name)],
+            Deployment = new() { UploadServices = [.. (deployment.UploadServices ?? []).OfType<string>()] },
         };
-        Revision = DeploymentMapper.WithUploads(revision, deployment.UploadServices ?? [])
-            .WithOrigin(manager, deployment.ClientLogin, RevisionOrigin.FromDto(deployment.Commit));
+        Revision = revision.WithOrigin(manager, deployment.ClientLogin, RevisionOrigin.FromDto(deployment.Commit));
     }
 
     public IReadOnlyList<DeploymentWrite> Writes { get; }

@@ -16,7 +16,7 @@ internal sealed class ImageEndpoints(ApiContext context)
     {
         routes.MapGet("/distribution/{**name}", FindAsync)
             .Requires(Verb.Read, "image");
-        routes.MapPost("/auth", http => MapRegistryErrorsAsync(LoginAsync(http)))
+        routes.MapPost("/auth", LoginAsync)
             .Requires(Verb.Create, "registry-login");
     }
 
@@ -64,20 +64,15 @@ internal sealed class ImageEndpoints(ApiContext context)
             : RegistryCredentials.HostOf(credentials.Server);
         if (!ImageName.IsRegistry(registry))
             throw ApiException.Bad($"serveraddress: '{registry}' is not a valid registry host");
-        await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
-        await Respond.JsonAsync(
-            http, new LoginResponseDto { Status = "Login Succeeded" }, WireJson.Default.LoginResponseDto);
-    }
-
-    private static async Task MapRegistryErrorsAsync(Task handler)
-    {
         try
         {
-            await handler;
+            await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
         }
         catch (RegistryException e)
         {
             throw ImageLookups.ToApiError(e);
         }
+        await Respond.JsonAsync(
+            http, new LoginResponseDto { Status = "Login Succeeded" }, WireJson.Default.LoginResponseDto);
     }
 }

@@ -51,10 +51,6 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <summary>Names the services that are to get project files, for <see cref="RequiredUploads.ToStore"/>.</summary>
-    public static StackRevision WithUploads(StackRevision requested, IEnumerable<string?> services) =>
-        requested with { Deployment = new() { UploadServices = [.. services.OfType<string>()] } };
-
     /// <summary>The images of the last successful revision, followed by those of services that were added since. If the
     /// newest revision failed after a successful one, the latter are omitted: its images must not be reused.</summary>
     public static List<(RecordedService Service, DeployedImageDto Image)> ImagesOf(StateSnapshot state, string stack)

@@ -1,6 +1,6 @@
 using Orchestrator.Control.Stacks;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Backups;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -57,7 +57,7 @@ internal sealed class RollbackBackupPolicies(StateSnapshot state, StackRevision 
             return;
         draft.Restore(StackChangeDto.BackupPolicy, volume, current);
         var next = recorded.Settings.Repository;
-        if (AdviceFor(current).MovedTo(next.Location, next.PasswordSecret) is { } moved)
+        if (DtoOf(current).MoveWarning(next.Location, next.PasswordSecret) is { } moved)
             draft.Warn(moved);
     }
 
@@ -79,20 +79,13 @@ internal sealed class RollbackBackupPolicies(StateSnapshot state, StackRevision 
                 draft.Warn($"{kept}: to end its backups, deploy the stack without it and with --prune");
             else
             {
-                draft.Warn(AdviceFor(policy).Removed());
+                draft.Warn(DtoOf(policy).RemovalWarning());
                 removed.Add(policy.Volume);
             }
         }
         draft.Remove(StackChangeDto.BackupPolicy, removed, except: []);
     }
 
-    private static BackupAdvice AdviceFor(BackupPolicy policy)
-    {
-        var repository = policy.Settings.Repository;
-        return new(policy.Volume, repository.Location, repository.PasswordSecret)
-        {
-            AccessKeySecret = repository.AccessKeySecret, SecretKeySecret = repository.SecretKeySecret,
-            Region = repository.Region, HasCertificates = repository.CaCertificates is { Length: > 0 },
-        };
-    }
+    private BackupPolicyDto DtoOf(BackupPolicy policy) =>
+        BackupMapper.ToDto(RecordedBackupPolicy.Of(policy), revision.Stack);
 }

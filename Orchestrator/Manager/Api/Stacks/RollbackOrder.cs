@@ -48,9 +48,11 @@ internal sealed class RollbackOrder : IStackWrites
 
     public IReadOnlyList<DeploymentWrite> Writes { get; }
 
-    public StackRevision Revision => DeploymentMapper
-        .WithUploads(new() { Stack = _target.Stack, RollbackTo = _target.Number }, _plan.UploadServices())
-        .WithOrigin(_manager, ClientLogin, _target.Commit) with { Source = _target.Source };
+    public StackRevision Revision => new StackRevision
+    {
+        Stack = _target.Stack, RollbackTo = _target.Number, Source = _target.Source,
+        Deployment = new() { UploadServices = [.. _plan.UploadServices()] },
+    }.WithOrigin(_manager, ClientLogin, _target.Commit);
 
     public IEnumerable<string> StackNamespaces => [_manager.Namespace];
 

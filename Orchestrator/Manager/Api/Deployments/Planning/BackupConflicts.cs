@@ -28,7 +28,7 @@ internal static class BackupConflicts
             .. atRisk.Select(policy => $"{PasswordChange(policy)}: an existing repository needs restic key add first"),
             .. changes.Backups.Where(change => change.IsChange).SelectMany(change => WarningsOf(change, stored)),
             .. stored.Where(policy => changes.Removes(StackChangeDto.BackupPolicy, policy.Volume))
-                .Select(policy => policy.Advice().Removed()),
+                .Select(policy => policy.RemovalWarning()),
         ]);
         changes.Kept.AddRange(
             from policy in changes.Undeclared.Except(changes.Removals)
@@ -54,7 +54,7 @@ internal static class BackupConflicts
             yield return $"the files replace the backup policy of volume {change.Volume}, which was set by a command "
                 + $"({string.Join("; ", change.Fields.Select(Line))})";
         var newRepository = change.Desired.Repository;
-        if (current.Advice().MovedTo(newRepository.Location, newRepository.PasswordSecret) is { } warning)
+        if (current.MoveWarning(newRepository.Location, newRepository.PasswordSecret) is { } warning)
             yield return warning;
     }
 
