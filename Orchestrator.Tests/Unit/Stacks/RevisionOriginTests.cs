@@ -79,6 +79,35 @@ public sealed class RevisionOriginTests
         Assert.That((bool)(await HistoryAsync())[0]!["Commit"]!["Dirty"]!, Is.EqualTo(isDirty));
     }
 
+    [TestCase("touch app/ignored.log", false), TestCase("touch app/new", true)]
+    [TestCase("touch app/new && git add -A && git commit -qm Second", true)]
+    public async Task A_change_during_a_build_counts_for_the_mark(string change, bool isDirty)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "app/compose.yaml"), Compose("web: build: ."));
+        await ShellAsync("git add -A && git commit -qm First");
+        var (customize, document) = (_rig.Customize, (JsonNode?)null);
+        _rig.Customize = context => customize(context) with
+        {
+            RunDocker = async (call, output, ct) =>
+            {
+                if (call.Arguments is not ["save", var tag])
+                    return 0;
+                await ShellAsync(change);
+                await output.WriteAsync(ImageArchives.Legacy(tag, [ImageArchives.Layer("file", "text")]), ct);
+                return 0;
+            },
+        };
+        _rig.Intercept = (request, send) =>
+        {
+            if (request.RequestUri!.AbsolutePath == $"{Stack}/plan")
+                document = JsonNode.Parse(request.Content!.ReadAsStream());
+            return send();
+        };
+        var outcome = await _rig.RunAsync($"{DeployFile} --build");
+        Assert.That((string?)document?["Commit"]?["Subject"], Is.EqualTo("First"), outcome.Error);
+        Assert.That((bool?)document!["Commit"]!["Dirty"] ?? false, Is.EqualTo(isDirty));
+    }
+
     [TestCase("app/web.yaml", true), TestCase("app", true), TestCase("-", false)]
     public async Task Manifests_have_the_commit_of_their_first_file(string source, bool hasCommit)
     {

@@ -29,9 +29,13 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
         var plan = ComposeFiles.Plan(cli, files, deployment.Stack, cli.IsOn(StackBuild.FlagName), deployment.Hint);
         var only = StackDocument.NamedServices(cli, [plan]);
         var selected = only is null ? null : SelectedServices.Of(plan.Services.Select(service => service.Spec), only);
-        var commit = ProjectCommit.ReadAsync(cli.Context, deployment.IsDryRun ? null : plan.Folder, ct);
+        var commit = ReadCommitAsync();
         if (cli.IsOn(StackBuild.FlagName))
+        {
             await images.BuildAsync(Selected(), ct);
+            if (await commit is { Dirty: false } before && await ReadCommitAsync() != before)
+                before.Dirty = true; // a build may have read files that were saved meanwhile
+        }
         var project = plan.ProjectPaths.IsEmpty ? null : await cli.Api.GetProjectStateAsync(plan.Name, ct);
         if (project is not null)
             plan = await StackPaths.ResolveMountsAsync(cli, plan, project, ct);
@@ -66,6 +70,9 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
             BindFolders.Create(cli, folders, preview.Namespaces[0].RemotePaths);
         }
         return (document, await deployment.SendAsync(cli, document, ct));
+
+        Task<GitCommitDto?> ReadCommitAsync() =>
+            ProjectCommit.ReadAsync(cli.Context, deployment.IsDryRun ? null : plan.Folder, ct);
 
         StackPlan Selected() =>
             plan with { Services = plan.Services.RemoveAll(one => selected?.Contains(one.Spec.Name!) == false) };
