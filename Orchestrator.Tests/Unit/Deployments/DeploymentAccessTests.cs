@@ -164,6 +164,10 @@ public sealed class DeploymentAccessTests
         var user = await Host.CreateUserAsync("ann", "viewer:blue", "reviewer:blue");
         var response = Expect(403, await user.PostAsync($"/ns/blue{Stack}/plan", Desired(Owned("Secrets", guess))));
         Assert.That(response.Message, Does.Contain("update secret"));
+        var withDriver = $$"""
+            "Secrets":[{"Name":"own","Spec":{"Name":"own","Driver":{"Name":"x"} },"Equivalent":{"Data":"{{guess}}"} }]
+            """;
+        Assert.That((await user.PostAsync($"/ns/blue{Stack}/plan", Desired(withDriver))).Message, Does.Contain("update secret"));
     }
 
     [Test]

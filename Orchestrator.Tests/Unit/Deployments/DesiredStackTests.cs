@@ -93,6 +93,22 @@ public sealed class DesiredStackTests
         Assert.That((await _rig.RunAsync(DeployOnly, Compose("web:"))).Error, Does.Contain("shop_admin").And.Not.Contain("up to date"));
     }
 
+    [Test]
+    public async Task A_secret_that_left_the_manifests_keeps_the_stack_from_being_up_to_date()
+    {
+        await _rig.OkAsync(Deploy, Secret("env", "A: one") + Deployment("web"));
+        Assert.That((await _rig.RunAsync(DeployOnly, Deployment("web"))).Error, Does.Contain("these secrets are").And.Not.Contain("up to date"));
+    }
+
+    [Test]
+    public async Task The_source_has_no_value_that_was_added_to_stored_keys()
+    {
+        await _rig.OkAsync(Deploy, Secret("env", "A: one") + Deployment("web"));
+        var secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: env}\nstoredKeys: [A]\nstringData: {B: swordfish}\n---\n";
+        await _rig.OkAsync(Deploy, secret + Deployment("web") + Deployment("other"));
+        Assert.That((await _rig.RunAsync("stack config shop")).Out, Does.Contain("\"A\"").And.Contain("\"B\"").And.Not.Contain("swordfish"));
+    }
+
     [TestCase("", "app:2", 200)]
     [TestCase("service create -d --no-resolve-image --name unrelated app", "app:2", 200)]
     [TestCase("service scale -d shop_web=3", "app:2", 409)]

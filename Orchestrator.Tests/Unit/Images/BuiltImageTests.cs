@@ -40,6 +40,11 @@ public sealed class BuiltImageTests
     public async Task A_diff_builds_but_pushes_nothing() => Assert.That(
         await BuildAsync("red", "build: .", command: "diff"), Does.Contain("Building web").And.Not.Contain("node"));
 
+    [Test]
+    public async Task A_single_service_gets_the_build_of_the_service_that_shares_its_image() => Assert.That(
+        await BuildAsync("red", "image: 'site:1' }, base: { build: ., image: 'site:1'", services: " web"),
+        Does.Contain("no node received swarmnet-ns_red_site:1"));
+
     [TestCase("default", "nginx", "swarmnet-ns_default_nginx:latest")]
     [TestCase("red", "reg.test:5000/a/b:V1", "swarmnet-ns_red_reg.test-5000__a__b:V1")]
     public async Task A_deployer_builds_under_a_private_name(string space, string image, string tag) => Assert.That(
@@ -209,10 +214,10 @@ public sealed class BuiltImageTests
     /// <returns>the error output; the nodes take no images, so an accepted push ends with "no node received"</returns>
     private async Task<string> BuildAsync(
         string space, string service, string role = "admin", string flags = "--build", string? limit = null, string header = "",
-        string command = "deploy")
+        string command = "deploy", string services = "")
     {
         var user = await _host.CreateUserAsync("builder", role == "admin" ? role : $"{role}:{space}");
-        var outcome = await user.RunLineAsync($"-n {space} stack {command} {flags} shop", context => context with
+        var outcome = await user.RunLineAsync($"-n {space} stack {command} {flags} shop{services}", context => context with
         {
             Variable = name => name == "COMPOSE_PARALLEL_LIMIT" ? limit : context.Variable(name),
             ReadFile = path => path == "/compose.yaml"

@@ -120,6 +120,38 @@ public sealed class BuiltTagTests
     }
 
     [Test]
+    public async Task A_service_with_host_access_gets_only_a_trusted_build_of_its_stack([Values] bool isTrusted)
+    {
+        await RunAsync("upgrade");
+        _rig.User = isTrusted ? null : await _rig.Host.CreateUserAsync("ann", "deployer:blue");
+        await RunAsync("build:1 remove");
+        await _rig.Host.ApplyAsync([.. State.Revisions.Values.Select(Change.Delete)]); // as the leader does
+        _rig.User = null;
+        var outcome = await _rig.RunAsync("stack deploy -d -c - shop", DeploymentRig.Compose($"web: image: '{_tag}', cap_add: [SYS_ADMIN]"));
+        Assert.That(State.Services, Has.Count.EqualTo(isTrusted ? 1 : 0), outcome.Error);
+        Assert.That(outcome.Error.Contains("no user with host permissions", StringComparison.Ordinal), Is.Not.EqualTo(isTrusted));
+    }
+
+    [Test]
+    public async Task A_renamed_service_is_recognized_although_its_image_has_another_name()
+    {
+        await RunAsync("push:1");
+        await _rig.OkAsync("stack deploy -d -c - shop", With("db"));
+        await RunAsync("build:2");
+        Assert.That((await _rig.RunAsync("stack deploy -d -c - shop", With("pg"))).Error, Does.Contain("If you renamed the service, add --prune"));
+
+        string With(string name) => DeploymentRig.Compose($"{name}: image: '{_tag}', volumes: ['data:/d']") + "volumes: {data: }";
+    }
+
+    [Test]
+    public async Task An_unpinned_image_of_another_stack_does_not_become_the_own_build()
+    {
+        await _rig.OkAsync("stack deploy -d --resolve-image never -c - trial", File);
+        await RunAsync("build:1");
+        Assert.That((await _rig.RunAsync("stack deploy -d --images-from blue/trial -c - shop", File)).Error, Does.Contain("has not pinned"));
+    }
+
+    [Test]
     public async Task A_stack_that_keeps_a_build_is_not_called_up_to_date()
     {
         await RunAsync("build:1");

@@ -43,11 +43,11 @@ public sealed class Manifest
 
     private YamlMap WithoutValues()
     {
-        if (Body.Find(StoredKeys) is not null)
-            return Body;
         string[] dataFields = ["data", "stringData", "binaryData"];
         var keys = dataFields.SelectMany(dataField => (Body.Find(dataField) as YamlMap)?.Entries ?? [])
-            .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Location));
+            .Select(entry => entry.Key)
+            .Union((Body.Find(StoredKeys) as YamlList)?.Items.OfType<YamlText>().Select(key => key.Text) ?? [])
+            .Select(key => new YamlText(key, IsQuoted: true, Location));
         // Keep only the identifying fields, because a misspelled data field may contain secret values too.
         var identity = Body.Entries.Where(entry => entry.Key is "apiVersion" or "kind" or "metadata");
         var body = new YamlMap([.. identity], Location).With(StoredKeys, new YamlList([.. keys], Location));

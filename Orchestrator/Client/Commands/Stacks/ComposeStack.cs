@@ -32,7 +32,9 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
         var commit = ReadCommitAsync();
         if (cli.IsOn(StackBuild.FlagName))
         {
-            await images.BuildAsync(Selected(), ct);
+            // One service may have the build section for an image that others run too.
+            var used = Selected().Services.Select(one => one.Spec.TaskTemplate!.ContainerSpec!.Image).ToHashSet();
+            await images.BuildAsync(plan.Services.Where(one => used.Contains(one.Build?.Image)), ct);
             if (await commit is { Dirty: false } before && await ReadCommitAsync() != before)
                 before.Dirty = true; // a build may have read files that were saved meanwhile
         }

@@ -35,9 +35,9 @@ internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposab
     public bool HasPushes => !_unpushed.IsEmpty;
 
     /// <summary>Builds each image once. Pushes nothing.</summary>
-    public async Task BuildAsync(StackPlan plan, CancellationToken ct)
+    public async Task BuildAsync(IEnumerable<PlannedService> planned, CancellationToken ct)
     {
-        var services = plan.Services.Where(service => service.Build is not null).ToList();
+        var services = planned.Where(service => service.Build is not null).ToList();
         if (services.Count == 0)
         {
             cli.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");

@@ -32,5 +32,8 @@ public sealed record BuildRecord : StoreObject, INamespaced
     /// <summary>Baseline: empty if the registry lacked the tag; null if unknown.</summary>
     [Key(9)] public string? RegistryDigest { get; init; }
 
+    /// <summary>A user who may mount host paths has deployed <see cref="Image"/>.</summary>
+    [Key(10)] public bool IsTrusted { get; init; }
+
     public override string Key => StackRevision.PrefixOf(Namespace, Stack) + Tag;
 }

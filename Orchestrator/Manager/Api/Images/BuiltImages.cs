@@ -55,14 +55,16 @@ internal static class BuiltImages
         // A service that shares the network or volumes of another service counts as having its access.
         var hasAccess = HostPermissions.Of(spec, state, apiPort: null).Any()
             || ServiceOptions.ServiceAccount.Of(spec).Length > 0 || !Dependencies.Of(spec).IsEmpty;
-        var trustedImages = state.Revisions.Values
-            .Where(revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
-            .SelectMany(revision => revision.Spec.Template.AllImages());
+        var trustedImages = state.Revisions.Values.Where(revision => HasTrustedAuthor(revision.Spec))
+            .SelectMany(revision => revision.Spec.Template.AllImages())
+            .Concat(state.All(StoredKinds.Builds).Values.Where(one => one.IsTrusted).Select(one => one.Image));
         if (hasAccess && !trustedImages.Contains(privateImage))
             throw ApiException.Conflict($"image {shared.WithoutDigest.Text} is a build of this namespace, which "
                 + "no user with host permissions has deployed. To give it this service's access, specify it as "
                 + $"{privateImage.Split('@')[0]}. For the registry's image, run swarmnet image untag first");
     }
+
+    public static bool HasTrustedAuthor(ServiceSpec spec) => !spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes);
 
     /// <summary>The images of the spec that have this tag, pinned or not.</summary>
     private static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)

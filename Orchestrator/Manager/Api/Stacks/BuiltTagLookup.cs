@@ -52,7 +52,10 @@ internal sealed class BuiltTagLookup(RegistryClient registries, TimeProvider tim
                 ct.ThrowIfCancellationRequested();
                 digest = IsMissing(e) ? "" : null;
             }
-            return tag.Renewed(DeployedImages.Of(service), isRollback, now, digest);
+            return tag.Renewed(DeployedImages.Of(service), isRollback, now, digest) with
+            {
+                IsTrusted = isRollback ? tag.Record!.IsTrusted : BuiltImages.HasTrustedAuthor(service.Spec),
+            };
         }
     }
 

@@ -48,7 +48,8 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
     {
         var (desired, shown) = (planned.Spec!, SecretOrConfigMapper.ToDto(current, changes.Manager.Caller).Spec);
         // Otherwise a caller could test guesses of a value that it can neither read nor replace.
-        changes.Require(Verb.Update, "secret", current is Secret && desired.Driver is null);
+        changes.Require(
+            Verb.Update, "secret", current is Secret && (desired.Driver is null || planned.Equivalent is not null));
         var stored = current is Secret ? current.Data : shown.Data ?? default;
         var isSame = (desired.Driver ?? shown.Driver) is null
             ? Has(desired.Data ?? default)

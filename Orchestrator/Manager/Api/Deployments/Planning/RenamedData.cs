@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>Checks the effect on data when a Compose file renames a service, or changes a volume. Pure.</summary>
@@ -62,9 +64,10 @@ internal static class RenamedData
     private static IEnumerable<string> ProgramOf(ServiceSpecDto spec)
     {
         var container = spec.TaskTemplate!.ContainerSpec!;
+        var image = spec.Labels?.GetValueOrDefault(StackLabels.Image) ?? container.Image; // builds have other names
         return
         [
-            container.Image?.Split('@')[0] ?? "", .. container.Command ?? [], .. container.Args ?? [],
+            image?.Split('@')[0] ?? "", .. container.Command ?? [], .. container.Args ?? [],
             .. container.Env ?? [], .. spec.TaskTemplate.Placement?.Constraints ?? [],
         ];
     }

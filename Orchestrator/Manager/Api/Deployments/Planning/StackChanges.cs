@@ -162,7 +162,7 @@ internal sealed class StackChanges
             throw ApiException.Conflict($"stack {Stack} was changed meanwhile", ErrorCodes.DeploymentOutdated);
     }
 
-    /// <summary>Names the deployed services that the deployment leaves alone.</summary>
+    /// <summary>Names the deployed objects that the deployment leaves alone.</summary>
     public void ReportUndeclared()
     {
         if (Stack == StackLabels.Applied) // each command covers only some of its objects
@@ -171,11 +171,12 @@ internal sealed class StackChanges
         foreach (var name in Document.Prune ? disabled : [])
             Kept.Add($"service {name} is neither updated nor pruned, because its profile is not enabled. To remove it, "
                 + $"run: swarmnet service rm {name}");
-        var orphans = Undeclared.Except(Removals).Where(one => one.Kind == StackChangeDto.Service)
-            .Select(one => one.Name);
-        if (string.Join(", ", orphans) is { Length: > 0 } names)
-            Kept.Add(
-                $"these services are not in the files, and stay as they are: {names}. To remove them, add --prune");
+        Kept.AddRange(
+            from orphan in Undeclared.Except(Removals)
+            where orphan.Kind != StackChangeDto.BackupPolicy // has its own text
+            group orphan.Name by orphan.Kind.Replace('-', ' ') into names
+            select $"these {names.Key}s are not in the files, and stay as they are: {string.Join(", ", names)}. To "
+                + "remove them, add --prune");
     }
 
     /// <summary>A backup policy that a command has taken over protects data that the stack no longer decides on.

@@ -5,6 +5,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
@@ -40,6 +41,7 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
             string.Join('\n', failed.Select(LoginHint).OfType<string>().Distinct()
                 .Append("To keep the deployed images, add --resolve-image changed")));
         uses.ForEach(Apply);
+        uses.ForEach(RequireTrusted);
         changes.Warnings.AddRange(uses.SelectMany(WarningsOf).Distinct());
         if (string.Join(", ", uses.Where(HasEarlierBuild).Select(use => use.Service.Name).Distinct()) is [_, ..] names)
             changes.Kept.Add($"these services have the images of earlier builds: {names}. To deploy your present "
@@ -75,6 +77,15 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
                 use.Found ??= uses.Find(other => other.Tag == use.Tag && other.Found is not null)?.Found;
             if (use.Found is not { Image: var image })
                 continue;
+            if (ImageName.TryParse(image, out var name) && !ImageName.IsImmutable(image))
+            {
+                var problem = $"the source of service {use.Service.Name} has not pinned {image} to a digest";
+                if (new ImageTag(changes.State, name).Resolve() is not null) // the tag would mean another image here
+                    throw changes.Refusal(
+                        StatusCodes.Status409Conflict, problem, [], "Deploy it with --build, or from a registry");
+                if (Document.ResolveImages != Never && ImageLookups.RunsContainers(changes.State))
+                    changes.Warnings.Add($"{problem}, so the two may run different versions of the image");
+            }
             use.IsNew = true;
             changes.Manager.PromotedImages!.Add(image);
             // Later deployments keep it as they keep a build. Any other tag means its push or its registry again.
@@ -135,6 +146,16 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
         if (use.ContainerName is null && !found.Platforms.IsEmpty) // those in the file take precedence
             (use.Service.Desired.TaskTemplate!.Placement ??= new()).Platforms ??=
                 [.. found.Platforms.Select(NodeMapper.Platform)];
+    }
+
+    /// <summary>Any deployer can build a tag in this stack. A service that has the private name already is safe, since
+    /// pushes to that name need its permissions.</summary>
+    private void RequireTrusted(Use use)
+    {
+        if (use is { IsNew: false, Found.Image: var image } && PrivateImages.OwnerOf(image) is not null
+            && PrivateImages.RepositoryOf(use.Stored ?? "") != PrivateImages.RepositoryOf(image)
+            && ImageName.TryParse(use.Tag, out var name) && PrivateImages.OwnerOf(use.Tag) is null)
+            BuiltImages.RequireTrusted(changes.State, ServiceSpecMapper.FromDto(use.Service.Desired), name, image);
     }
 
     private IEnumerable<string> WarningsOf(Use use)
