@@ -78,5 +78,10 @@ internal sealed class DeploymentPlanner(
             AddressPorts.Warn(changes);
         }
         changes.ReportUndeclared();
+        changes.Warnings.AddRange(
+            from change in changes.Services
+            let status = change.Stored?.UpdateStatus
+            where status?.Reason == UpdateReason.Unverified
+            select $"the last update of service {change.Name} has the status: {status.Message}");
     }
 }
