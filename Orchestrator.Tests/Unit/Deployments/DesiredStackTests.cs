@@ -103,6 +103,7 @@ public sealed class DesiredStackTests
     [Test]
     public async Task The_source_has_no_value_that_was_added_to_stored_keys()
     {
+        await _rig.Host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
         await _rig.OkAsync(Deploy, Secret("env", "A: one") + Deployment("web"));
         var secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: env}\nstoredKeys: [A]\nstringData: {B: swordfish}\n---\n";
         await _rig.OkAsync(Deploy, secret + Deployment("web") + Deployment("other"));
