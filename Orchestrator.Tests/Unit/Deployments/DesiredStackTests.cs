@@ -107,7 +107,7 @@ public sealed class DesiredStackTests
         await _rig.OkAsync(Deploy, Secret("env", "A: one") + Deployment("web"));
         var secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: env}\nstoredKeys: [A]\nstringData: {B: swordfish}\n---\n";
         await _rig.OkAsync(Deploy, secret + Deployment("web") + Deployment("other"));
-        Assert.That((await _rig.RunAsync("stack config shop")).Out, Does.Contain("\"A\"").And.Contain("\"B\"").And.Not.Contain("swordfish"));
+        Assert.That((await _rig.RunAsync("stack config shop")).Out, Does.Contain("  - B\n  - A\n").And.Not.Contain("swordfish"));
     }
 
     [TestCase("", "app:2", 200)]
