@@ -61,7 +61,8 @@ internal sealed class DistantSocket : IAsyncDisposable
         {
             var buffer = new byte[64 * 1024];
             while (await from.ReceiveAsync(buffer, _stop.Token) is > 0 and var count)
-                inFlight.Writer.TryWrite((Task.Delay(_delay, TimeProvider.System, _stop.Token), buffer[..count]));
+                inFlight.Writer.TryWrite(
+                    (Task.Delay(_delay, TimeProvider.System, _stop.Token), buffer.AsSpan(0, count).ToArray()));
             inFlight.Writer.Complete();
         }
 

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Text;
-using Orchestrator.Client.Transport;
 using Orchestrator.Manager.Api;
 
 namespace Orchestrator.Tests.Unit.Api;

@@ -10,7 +10,6 @@ namespace Orchestrator.Tests.Unit.Stacks;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class ComposeRedeploymentTests
 {
-    private const string DeployAndWait = "stack deploy --timeout 1s --prune --resolve-image never -c - shop";
     private const string AfterMigration = "app: depends_on: {migrate: {condition: service_completed_successfully}}";
 
     private ManifestCluster _cluster = null!;

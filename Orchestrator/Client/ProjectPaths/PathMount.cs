@@ -1,4 +1,3 @@
-using Orchestrator.Client.Stacks.Planning;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

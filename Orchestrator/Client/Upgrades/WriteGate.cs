@@ -4,7 +4,6 @@ using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Commands.Nodes;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Upgrades;
 

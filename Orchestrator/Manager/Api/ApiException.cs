@@ -1,5 +1,3 @@
-using Orchestrator.Raft.Algorithm;
-
 namespace Orchestrator.Manager.Api;
 
 /// <summary>An error response: an HTTP status from 400 up, a message for the user and a code for programs.</summary>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Gateway;
-using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Names;
 

@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.ProjectPaths;
-using Orchestrator.Client.Stacks.Planning;
 
 namespace Orchestrator.Client.Commands.Stacks;
 

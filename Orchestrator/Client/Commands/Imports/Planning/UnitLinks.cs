@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
