@@ -202,6 +202,8 @@ public sealed class OutageTests
         On("GET /swarmnet/v1/volume-backups/data/runs", """[{"ID":"r"}]""", """[{"ID":"r","Phase":"succeeded","Snapshot":"s"}]""");
         On("POST /swarmnet/v1/explain/services", """{"Tasks":1,"Placed":1}""");
         On("POST /swarmnet/v1/stacks/shop/deploy", """{"Namespaces":[{"Changes":[{"Kind":"service","Name":"shop_web","Action":"create"}]}]}""");
+        if (line.StartsWith("stack deploy", StringComparison.Ordinal))
+            On(FakeDaemon.Features, "{}"); // its first request, which only a scripted route can fail
         On("POST /swarmnet/v1/deployments/plan", "{}");
         On("POST /services/create", """{"ID":"web"}""");
         On("POST /swarmnet/v1/volumes/data/move", """{"ID":"m"}""");
