@@ -55,6 +55,20 @@ public sealed class SingleServiceHistoryTests
     }
 
     [Test]
+    public async Task A_service_stays_proven_after_the_revision_that_has_proved_it_expires()
+    {
+        _rig.Failing.Add("2");
+        await _rig.DeployAsync(File(2));
+        await DeployAsync("worker", File(2));
+        for (var count = 1; count <= 9; count++)
+            await DeployAsync("cache", $"{File(2)}\n  cache: {{image: 'cache:{count}'}}");
+        await DeployAsync("web", File(3));
+        var repaired = History.Newest!.Number;
+        await DeployAsync("cache", $"{File(3)}\n  cache: {{image: 'cache:10'}}");
+        Assert.That(History.DefaultRollbackTarget, Is.EqualTo(repaired));
+    }
+
+    [Test]
     public async Task A_promotion_runs_an_older_registry_image_of_the_one_shot()
     {
         const string Promote = "stack deploy -d --resolve-image never --images-from default/trial shop";

@@ -18,16 +18,36 @@ public static class DeployedVersions
             return null;
         var history = new StackRevisions(state.In(service.Namespace), stack);
         return history.All.LastOrDefault(revision => revision.HasSucceeded && !history.HasFailed(revision)
-            && (SpecIn(revision, service) is null
-                || OriginOf(history, revision, service.Spec.Name) is not { HasSucceeded: false }));
+            && (SpecIn(revision, service) is not { } spec
+                || OutcomeOf(history.All, revision, spec) == VersionOutcome.Succeeded));
     }
 
-    /// <summary>A revision also records the services that its deployment has not covered. Its outcome says nothing
+    /// <summary>A revision also records the services that its deployment has not covered. Its own outcome says nothing
     /// about those.</summary>
-    /// <returns>the last revision up to this one that has covered the service; null if that has expired</returns>
-    public static StackRevision? OriginOf(StackRevisions history, StackRevision revision, string service) =>
-        history.All.LastOrDefault(old =>
-            old.Number <= revision.Number && old.Deployment?.Services.Contains(service) != false);
+    /// <param name="spec">one of the revision's</param>
+    public static VersionOutcome OutcomeOf(IEnumerable<StackRevision> history, StackRevision revision, ServiceSpec spec)
+    {
+        foreach (var old in history.Where(old => old.Number <= revision.Number).Reverse())
+        {
+            var recorded = old.Services.FirstOrDefault(service => service.Spec.Name == spec.Name);
+            var own = old.HasSucceeded ? VersionOutcome.Succeeded
+                : old.HasFailed ? VersionOutcome.Failed : VersionOutcome.Unfinished;
+            if ((old.Deployment?.Services.Contains(spec.Name) == false ? recorded?.ExpiredOutcome : own) is { } outcome)
+                return outcome == VersionOutcome.Succeeded
+                    || (recorded is not null && TemplateIdentity.AreSameVersion(recorded.Spec, spec))
+                    ? outcome
+                    : VersionOutcome.Reverted;
+        }
+        return VersionOutcome.Succeeded;
+    }
+
+    /// <summary>The specs that may have an unsuccessful <see cref="OutcomeOf"/>, which is slow for many services.
+    /// </summary>
+    public static IEnumerable<ServiceSpec> InDoubt(IEnumerable<StackRevision> history, StackRevision revision) =>
+        revision.Services.Select(service => service.Spec).IntersectBy(
+            history.SelectMany(old => old.Services.Where(one => !old.HasSucceeded || one.ExpiredOutcome is not null))
+                .Select(service => service.Spec.Name).Except(revision.Deployment?.Services ?? []),
+            spec => spec.Name);
 
     public static ServiceSpec? SpecIn(StackRevision? revision, Service service) =>
         revision?.Services.FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name)?.Spec;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -23,23 +22,11 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
     }
 
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
-    public bool IsSafe(StackRevision revision)
-    {
-        if (revision is not { RollbackTo: null, Deployment: { } deployment })
-            return revision.HasSucceeded;
-        // A partial deployment also records the stack's other services, without waiting for them.
-        var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
-        return revision.HasSucceeded
-            && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
-    }
-
-    /// <summary>Ignores services that run to completion, like jobs, because a rollback does not revert them.</summary>
-    private bool IsFromFailedDeployment(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
-        && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
-        && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
-
-    private StackRevision? LastDeploymentOf(string service, ulong before) => history
-        .LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
+    /// <remarks>Ignores services that run to completion, like jobs, because a rollback does not revert them.</remarks>
+    public bool IsSafe(StackRevision revision) => revision.HasSucceeded && (revision.RollbackTo is not null
+        || !DeployedVersions.InDoubt(history, revision).Any(spec => !OneShots.RunsToCompletion(spec)
+            && DeployedVersions.OutcomeOf(history, revision, spec)
+                is VersionOutcome.Unfinished or VersionOutcome.Failed));
 
     /// <summary>Whether a command such as <c>secret update</c> has only rotated a secret or config that a rollback
     /// would leave as it is. Returning to the revision before would change nothing, so the search skips it.</summary>

@@ -118,7 +118,14 @@ public sealed record RecordedService
     /// <summary>A rollback does not rerun a one-shot service. This is the image that it would have restored, kept for
     /// the service's next deployment; otherwise null.</summary>
     [Key(3)] public string? RolledBackImage { get; init; }
+
+    /// <summary>Null unless the revision that last deployed the service has expired, and the history needs it.
+    /// </summary>
+    [Key(4)] public VersionOutcome? ExpiredOutcome { get; init; }
 }
+
+/// <summary>How the last deployment of a service has ended. After <c>Reverted</c>, it has another version.</summary>
+public enum VersionOutcome { Succeeded, Unfinished, Failed, Reverted }
 
 [MessagePackObject]
 public sealed record RecordedFile

@@ -125,7 +125,8 @@ internal sealed class BuiltTag(StateSnapshot state, TagUse use)
             where revision.HasSucceeded && !_history.HasFailed(revision)
             from service in WithTag(revision)
             where ImageName.IsImmutable(DeployedImages.Of(service))
-            where DeployedVersions.OriginOf(_history, revision, service.Spec.Name) is not { HasFailed: true }
+            where DeployedVersions.OutcomeOf(all, revision, service.Spec)
+                is VersionOutcome.Succeeded or VersionOutcome.Unfinished
             where Counts(revision, index == 0 ? null : all[index - 1], service.Spec.Name, DeployedImages.Of(service))
             select ResolvedImage.Of(service) with { Revision = revision.Number }).FirstOrDefault();
 
