@@ -12,8 +12,8 @@
 # api: also compares creates by a user with those on the socket of the last release (scripts/testing/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
 #
-# stack: deploys 300 services, and small stacks over a round trip of 100 ms, with managed builds of this version and of
-# the last release. With SWARMNET_BENCH_BASELINE, it compares the native binary with that one.
+# stack: deploys 300 services, and small stacks over a round trip of 100 ms, beside a native build of the last release,
+# or the binary in SWARMNET_BENCH_BASELINE.
 #
 # growth: the cost of a deployment beside 3,000 services, and of the 1,000th deployment of a stack.
 #
@@ -111,7 +111,11 @@ for name in "${names[@]}"; do
       continue ;;
     raft | creates) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/testing/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
-    stack) scripts/testing/build-releases.sh >&2 ;;
+    stack) scripts/testing/build-releases.sh >&2
+      # A smoke test only checks that the benchmark works, for which the managed build suffices.
+      [ -n "${SWARMNET_BENCH_SMOKE:-}" ] ||
+        SWARMNET_BENCH_RELEASE=${SWARMNET_BENCH_BASELINE:-$(scripts/testing/build-releases.sh --native)}
+      export SWARMNET_BENCH_RELEASE ;;
     overlay) scripts/testing/build-releases.sh >&2
       scripts/testing/need-packages.sh nftables iproute2 conntrack busybox-static iperf3 wireguard-go wireguard-tools ;;
     gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;

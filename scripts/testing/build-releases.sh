@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the released versions from the history into artifacts/released, for the upgrade and compatibility tests.
 # All clones of a user share the builds, in ~/.cache/swarmnet/released.
+# With --native, builds the last release as it was published, for benchmarks, and prints the path of that binary.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
@@ -11,6 +12,17 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 releases=(dab402b)
+if [[ ${1:-} == --native ]]; then
+  binary=$cache/${releases[0]}-native
+  if [[ ! -x $binary ]]; then
+    git archive "${releases[0]}" | tar x -C "$work"
+    "$work/scripts/publish.sh" >&2
+    install -D "$work/artifacts/swarmnet/swarmnet" "$binary.$$"
+    mv "$binary.$$" "$binary"
+  fi
+  echo "$binary"
+  exit
+fi
 # Only a long test runs the old release, whose cluster is stopped for the upgrade.
 [[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(e38a8a5)
 for commit in "${releases[@]}"; do

@@ -13,16 +13,18 @@ internal sealed class StackDeployBenchmark
     private static readonly int Rounds = BenchmarkSize.Of(5, smoke: 1);
     private static readonly (string Name, int Version)[] Steps = [("create", 1), ("unchanged", 1), ("update", 2)];
 
+    private static string Release =>
+        Environment.GetEnvironmentVariable("SWARMNET_BENCH_RELEASE") ?? ReleasedVersion.Require(ReleasedVersion.Previous);
+
     [TestCase("compose"), TestCase("manifests")]
     public async Task Deployments_beside_the_released_version(string format)
     {
-        var (baseline, program) = Binaries();
         Func<int, string> file = format == "compose" ? Compose : Manifests;
         List<List<double>> released = [], current = [];
         for (var round = 0; round < Rounds; round++)
         {
-            released.Add(await MeasureAsync(baseline, file));
-            current.Add(await MeasureAsync(program, file));
+            released.Add(await MeasureAsync(Release, file));
+            current.Add(await MeasureAsync(Programs.Swarmnet, file));
         }
         foreach (var (index, step) in Steps.Index())
         {
@@ -35,18 +37,11 @@ internal sealed class StackDeployBenchmark
     [TestCase(1), TestCase(10)]
     public async Task An_unchanged_deployment_from_a_distant_client(int services)
     {
-        var (baseline, program) = Binaries();
-        var (released, current) = (await MeasureDistantAsync(baseline, services), await MeasureDistantAsync(program, services));
+        var (released, current) = (await MeasureDistantAsync(Release, services), await MeasureDistantAsync(Programs.Swarmnet, services));
         Figures.Report($"stack.distant_{services}_unchanged_s", current, "s");
         Figures.Report($"stack.distant_{services}_unchanged_baseline_s", released, "s");
         Figures.Report($"stack.distant_{services}_unchanged_to_baseline", current / released, "ratio");
     }
-
-    /// <summary>The cached release is a managed build, which would lose against a native one.</summary>
-    private static (string Baseline, string Program) Binaries() =>
-        Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { } given
-            ? (given, Programs.Swarmnet)
-            : (ReleasedVersion.Require(ReleasedVersion.Previous), Path.Combine(AppContext.BaseDirectory, "swarmnet"));
 
     /// <returns>the median, in seconds</returns>
     private static async Task<double> MeasureDistantAsync(string program, int services)
