@@ -75,7 +75,7 @@ public sealed class ProjectFileDigestTests
             Name = "shop", Networks = [], Secrets = [], Configs = [], Warnings = [],
             Folder = _folder,
             ProjectPaths = paths.Distinct().ToImmutableSortedDictionary(SourceOf, path => $"./{path}"),
-            Services = [.. paths.Select((path, index) => new PlannedService($"s{index}", Spec(path, isOneShot: index == 0), default))],
+            Services = [.. paths.Select((path, index) => new PlannedService($"s{index}", Spec(path, isOneShot: index == 0), new(new("", "", ""), 0)))],
         };
         var host = new CliContext { Out = TextWriter.Null, Error = TextWriter.Null, RunGit = (_, _, _) => Task.FromResult(_gitIndex) };
         return (await ProjectFileDigests.OfOneShotsAsync(host.WithHostPaths(), isOnNode: true, plan, [], CancellationToken.None)).Single();

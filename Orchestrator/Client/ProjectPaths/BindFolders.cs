@@ -18,15 +18,10 @@ internal static class BindFolders
     {
         var onOtherNodes = remotePaths.Where(path => !path.Local).Select(path => path.Source);
         foreach (var folder in folders.ExceptBy(onOtherNodes, StackPaths.Normalize))
-            try
-            {
-                cli.Context.CreateFolder(folder);
+            if (FileErrors.Try(
+                () => cli.Context.CreateFolder(folder),
+                e => cli.Error.WriteLine($"Warning: cannot create {folder}, the source of a bind mount: {e.Message}")))
                 cli.Error.WriteLine($"Created directory {folder} on this host");
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                cli.Error.WriteLine($"Warning: cannot create {folder}, the source of a bind mount: {e.Message}");
-            }
     }
 
     private static bool Mounts(IEnumerable<ServiceSpecDto> specs, string folder) =>

@@ -21,7 +21,7 @@ internal sealed class PathMessages
         Warnings.ForEach(warning => output.WriteLine($"Warning: {warning}"));
         ComposeProblem[] errors = [.. Rejections.Select(item => item.Error), .. Errors];
         if (errors.Length > 0)
-            throw ComposeFiles.ErrorOf(ExitCode.Usage, errors, areManifests: false);
+            throw ComposeFiles.ErrorOf(errors);
         foreach (var paths in Notes.GroupBy(note => note.Heading, note => note.Path))
             output.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
     }

@@ -22,7 +22,7 @@ internal sealed class UploadPlanner(
     private readonly string _path = storage.Name;
     private readonly LocalTree _tree = storage.Tree;
     private readonly string _secretName = PathNames.VolumeOrSecretOf(storage.Stack, storage.ProjectPath);
-    private readonly SourceLocation _location = mounts[0].Bind.Service.Location;
+    private readonly SourceLocation _location = mounts[0].Bind.Service.Source;
     private readonly bool _wasUploaded = deployed.UploadsOf(storage.ProjectPath).Any();
 
     /// <summary>Refers to the deployed secret without changing it; null if there is none.</summary>

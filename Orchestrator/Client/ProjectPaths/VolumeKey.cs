@@ -57,6 +57,6 @@ internal sealed class VolumeKey(string stack, DeployedPaths deployed)
     private static IEnumerable<string> NumberedForms(string path) =>
         Enumerable.Range(2, 98).Select(number => $"{path}-{number}");
 
-    private static CliException Error(PlannedPathVolume volume, string text) => ComposeFiles.ErrorOf(
-        ExitCode.Usage, [new(volume.Location, $"{Key}: {text}", IsError: true)], areManifests: false);
+    private static CliException Error(PlannedPathVolume volume, string text) =>
+        ComposeFiles.ErrorOf([new(volume.Location, $"{Key}: {text}", IsError: true)]);
 }

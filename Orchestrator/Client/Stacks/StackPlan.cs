@@ -67,35 +67,15 @@ public sealed record StackPlan
     public required ImmutableArray<ComposeProblem> Warnings { get; init; }
 }
 
-/// <param name="Key">its name in the file</param>
-/// <param name="Spec">refers to secrets and configs by name; their IDs are known once they exist</param>
-public sealed record PlannedService(string Key, ServiceSpecDto Spec, SourceLocation Location)
+public sealed record PlannedService : DesiredServiceDto
 {
+    public PlannedService(string key, ServiceSpecDto spec, SourceLocation source) =>
+        (Key, Spec, Source, Location) = (key, spec, source, $"{source}");
+
+    public SourceLocation Source { get; }
+
     /// <summary>Null unless the image is to be built.</summary>
     public PlannedBuild? Build { get; init; }
-
-    /// <summary>If the service is new, its first run may show that it is a setup step.</summary>
-    public bool MayFinish { get; init; }
-
-    /// <summary>If the spec has no replica count, the current count is raised to at least this.</summary>
-    public ulong? MinReplicas { get; init; }
-
-    /// <summary>The services whose mounts this one gets too. See <see cref="ComposeVolumes"/>.</summary>
-    public ImmutableArray<VolumeSourceDto> VolumesFrom { get; init; } = [];
-
-    /// <summary>The names of the services whose changes also replace this one's tasks.</summary>
-    public ImmutableArray<string> RestartsWith { get; init; } = [];
-
-    public DesiredServiceDto ToDto() => new()
-    {
-        Spec = Spec,
-        Key = Key,
-        Location = $"{Location}",
-        MayFinish = MayFinish,
-        MinReplicas = MinReplicas,
-        VolumesFrom = VolumesFrom,
-        RestartsWith = RestartsWith,
-    };
 }
 
 /// <param name="Image"><c>name:tag</c></param>

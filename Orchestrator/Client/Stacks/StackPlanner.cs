@@ -76,7 +76,7 @@ public static class StackPlanner
         if (stack.IsCompose)
         {
             StackAliases.RequireUniqueContainerNames(services);
-            new ComposeVolumes(input.Name, planned.Select(service => service.ToDto()), imageVolumes: _ => []).Apply();
+            new ComposeVolumes(input.Name, planned, imageVolumes: _ => []).Apply();
             stack.ShortBindSources.Label(planned);
         }
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);

@@ -6,17 +6,11 @@ namespace Orchestrator.Contracts;
 /// A batch of API writes, in the preferred order. It is either validated (a dry run that also orders them), or
 /// submitted. A manager derives such a batch from a <see cref="DesiredStackDto"/>.
 /// </summary>
-public sealed record DeploymentDto
+public sealed record DeploymentDto : DeploymentOptionsDto
 {
     public const int MaxBytes = 24 * 1024 * 1024;
 
     public IReadOnlyList<DeploymentRequestDto>? Requests { get; set; }
-
-    /// <summary>Also report where the tasks of new services would run.</summary>
-    public bool Placement { get; set; }
-
-    /// <summary>Report changed variables with their values. This needs the permission to update services.</summary>
-    public bool ShowValues { get; set; }
 
     /// <summary>Each service has the label <c>swarmnet.unapplied</c> if its file has keys that isolate and are not
     /// applied. A service that an earlier version created may then gain no further ones.</summary>
@@ -25,18 +19,26 @@ public sealed record DeploymentDto
     /// <summary>Required in a submission.</summary>
     public string? Stack { get; set; }
 
-    /// <summary>The base index for optimistic concurrency: the Raft index (<see cref="FeaturesDto.Index"/>) from before
-    /// the client read the stack. The requests are rejected with <c>deployment_outdated</c> if another deployment has
-    /// changed the stack since.</summary>
-    public ulong? Basis { get; set; }
-
     /// <summary>The images that were built for this deployment, as the specs name them.</summary>
     public IReadOnlyList<string>? BuiltImages { get; set; }
 
-    public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
-
     /// <summary>The services whose volumes must get the uploaded project files, or else the deployment fails.</summary>
     public IReadOnlyList<string>? UploadServices { get; set; }
+}
+
+public abstract record DeploymentOptionsDto
+{
+    /// <summary>Also report where the tasks of new services would run.</summary>
+    public bool Placement { get; set; }
+
+    /// <summary>Report changed variables with their values. This needs the permission to update services.</summary>
+    public bool ShowValues { get; set; }
+
+    /// <summary>The Raft index (<see cref="FeaturesDto.Index"/>) from before the client read the stack, if it has. The
+    /// request fails with <c>deployment_outdated</c> if another deployment has changed the stack since.</summary>
+    public ulong? Basis { get; set; }
+
+    public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
 
     /// <summary>For the history: the Git commit of the deployed files.</summary>
     public GitCommitDto? Commit { get; set; }
@@ -45,7 +47,7 @@ public sealed record DeploymentDto
     public string? ClientLogin { get; set; }
 }
 
-public sealed record DeploymentRequestDto
+public record DeploymentRequestDto
 {
     /// <summary>A verb and a kind that select the route, such as <c>create service</c>.</summary>
     public string? Action { get; set; }
@@ -74,7 +76,7 @@ public sealed record DeploymentRequestDto
     public bool Force { get; set; }
 
     /// <summary>Validation found no change, so there is no body. Fails if the service has changed since the
-    /// deployment's base index, <see cref="DeploymentDto.Basis"/>.</summary>
+    /// deployment's base index, <see cref="DeploymentOptionsDto.Basis"/>.</summary>
     public bool Unchanged { get; set; }
 
     /// <summary>The value of the route's header <c>X-Registry-Auth</c>.</summary>

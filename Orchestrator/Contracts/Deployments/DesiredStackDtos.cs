@@ -1,7 +1,7 @@
 namespace Orchestrator.Contracts;
 
 /// <summary>A stack as its files describe it. A manager compares it with one snapshot of the cluster.</summary>
-public sealed record DesiredStackDto
+public sealed record DesiredStackDto : DeploymentOptionsDto
 {
     public const int MaxBytes = 128 * 1024 * 1024;
 
@@ -40,22 +40,6 @@ public sealed record DesiredStackDto
     /// </summary>
     public string? Plan { get; set; }
 
-    /// <summary>The Raft index of the state from which the client has derived the document, if it has read any. The
-    /// request fails with <c>deployment_outdated</c> if the stack was changed since.</summary>
-    public ulong? Basis { get; set; }
-
-    /// <inheritdoc cref="DeploymentDto.Placement"/>
-    public bool Placement { get; set; }
-
-    /// <inheritdoc cref="DeploymentDto.ShowValues"/>
-    public bool ShowValues { get; set; }
-
-    /// <inheritdoc cref="DeploymentDto.Commit"/>
-    public GitCommitDto? Commit { get; set; }
-
-    /// <inheritdoc cref="DeploymentDto.ClientLogin"/>
-    public string? ClientLogin { get; set; }
-
     /// <summary>The project paths that stay bind mounts. Its services are ignored.</summary>
     public PathBindRequestDto? BoundPaths { get; set; }
 
@@ -68,8 +52,6 @@ public sealed record DesiredStackDto
 
     /// <summary>The volumes that must get the uploaded project files, or else the deployment fails.</summary>
     public IReadOnlyList<string>? PopulatedVolumes { get; set; }
-
-    public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
 }
 
 public sealed record BuiltImageDto
@@ -120,7 +102,7 @@ public sealed record DesiredNamespaceDto
     public IReadOnlyList<VariableUseDto> Variables { get; set; } = [];
 }
 
-public sealed record DesiredServiceDto
+public record DesiredServiceDto
 {
     /// <summary>Its secrets and configs are looked up by name.</summary>
     public ServiceSpecDto Spec { get; set; } = new();

@@ -33,13 +33,13 @@ public sealed record NamespacePlanDto
     public IReadOnlyList<BoundPathDto> RemotePaths { get; set; } = [];
 
     public bool HasChanges() => OneShots.Any(verdict => verdict.Action == OneShotVerdictDto.Run)
-        || Changes.Any(change => change.Action is not (StackChangeDto.None or StackChangeDto.Refresh));
+        || Changes.Any(change => change.IsChange());
 }
 
 /// <summary>What a client must know to decide which project paths it uploads.</summary>
 public sealed record ProjectStateDto
 {
-    /// <summary>For <see cref="DesiredStackDto.Basis"/>.</summary>
+    /// <summary>For <see cref="DeploymentOptionsDto.Basis"/>.</summary>
     public ulong Index { get; set; }
 
     public IReadOnlyList<ServiceDto> Services { get; set; } = [];
@@ -62,7 +62,7 @@ public sealed record ProjectStateDto
 /// <summary>What a client must know to translate Kubernetes manifests.</summary>
 public sealed record ManifestStateDto
 {
-    /// <summary>For <see cref="DesiredStackDto.Basis"/>.</summary>
+    /// <summary>For <see cref="DeploymentOptionsDto.Basis"/>.</summary>
     public ulong Index { get; set; }
 
     /// <summary>The namespace of the request.</summary>

@@ -98,6 +98,8 @@ public sealed record StackChangeDto
 
     /// <inheritdoc cref="DeploymentResultDto.Deferred"/>
     public bool Deferred { get; set; }
+
+    public bool IsChange() => Action is not (None or Refresh);
 }
 
 /// <summary>The changes that return a stack to a revision.</summary>

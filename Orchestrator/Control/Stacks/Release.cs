@@ -24,20 +24,6 @@ public sealed record Release(ReleaseKind Kind)
 
     /// <summary>The revision that a rollback returns to; null for the other kinds.</summary>
     public StackRevision? Target { get; init; }
-
-    /// <param name="requested">the revision that a deployment or rollback is about to add</param>
-    /// <param name="state">the view of the stack's namespace</param>
-    public static Release Of(
-        StackRevision requested, StateSnapshot state, IEnumerable<string> services, IReadOnlyList<ProjectFiles> files)
-    {
-        var target = requested.RollbackTo is { } number
-            ? new StackRevisions(state, requested.Stack).All.FirstOrDefault(revision => revision.Number == number)
-            : null;
-        return new(target is null ? ReleaseKind.Deployment : ReleaseKind.Rollback)
-        {
-            Services = [.. services], BuiltImages = requested.BuiltImages, Files = files, Target = target,
-        };
-    }
 }
 
 /// <summary>A project path that a one-shot mounts from its node, as the deploying client has found it.</summary>

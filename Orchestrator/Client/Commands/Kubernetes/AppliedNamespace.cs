@@ -133,7 +133,7 @@ internal sealed class AppliedNamespace(
     }
 
     private bool HasChanges(KubeName kube) => _result.Changes
-        .Where(change => change.Action is not (StackChangeDto.None or StackChangeDto.Refresh or StackChangeDto.Remove))
+        .Where(change => change.IsChange() && change.Action != StackChangeDto.Remove)
         .Any(change => change.Kind == StackChangeDto.Namespace
             ? kube.Kind == KubeKind.ResourceQuota
             : OriginOf(change.Kind, change.Name, planner.Plan) == kube.Origin);

@@ -92,7 +92,7 @@ internal sealed class ApplyScope(
         ImmutableArray<PlannedService> services, Func<ServiceSpecDto, IEnumerable<string>> namesOf) =>
         from service in services
         from name in namesOf(service.Spec)
-        select new PlannedFile(name, Request: null, service.Location);
+        select new PlannedFile(name, Request: null, service.Source);
 
     /// <summary>Prunes only the Secrets and ConfigMaps that the command names, as the translation may omit others.
     /// A deleted object is removed completely, even if a workload still refers to its keys.</summary>

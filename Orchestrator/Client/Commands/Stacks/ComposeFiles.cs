@@ -53,8 +53,8 @@ internal static class ComposeFiles
             cli.Error.WriteLine(line);
     }
 
-    public static CliException ErrorOf(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
-        new(exitCode,
+    public static CliException ErrorOf(IReadOnlyCollection<ComposeProblem> errors, bool areManifests = false) =>
+        CliException.Usage(
             $"{DecisionText.Count(errors.Count, "error")} in the {(areManifests ? "manifests" : "Compose files")}, "
                 + "so nothing was sent",
             string.Join('\n', errors));
@@ -67,14 +67,9 @@ internal static class ComposeFiles
         }
         catch (ComposeException e)
         {
-            throw Report(cli, e, areManifests);
+            Warn(cli, e.Problems.Where(problem => !problem.IsError));
+            throw ErrorOf([.. e.Problems.Where(problem => problem.IsError)], areManifests);
         }
-    }
-
-    private static CliException Report(Invocation cli, ComposeException failure, bool areManifests)
-    {
-        Warn(cli, failure.Problems.Where(problem => !problem.IsError));
-        return ErrorOf(ExitCode.Usage, [.. failure.Problems.Where(problem => problem.IsError)], areManifests);
     }
 
     private static ComposeInput InputOf(Invocation cli, InputFiles files, string stack)

@@ -82,8 +82,7 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
 
     private void WarnOfBindMounts(DesiredStackDto document, NamespacePlanDto plan)
     {
-        var unchanged = plan.Changes.Where(one => one.Action is StackChangeDto.None or StackChangeDto.Refresh)
-            .Select(change => change.Name).ToHashSet();
+        var unchanged = plan.Changes.Where(one => !one.IsChange()).Select(change => change.Name).ToHashSet();
         DeletedMounts.Warn(
             cli, document.Namespaces[0].Services.Select(one => one.Spec).Where(spec => unchanged.Contains(spec.Name!)),
             document.ProjectPaths!);

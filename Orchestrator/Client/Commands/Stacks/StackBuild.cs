@@ -54,7 +54,7 @@ internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposab
         await _localBuilds.RunAsync(
             from service in services
             where !_built.ContainsKey(service.Build!.Image) // by an earlier plan
-            select (service.Key, service.Build!),
+            select (service.Key!, service.Build!),
             (group, localTag, image, token) =>
                 CollectAsync([.. group.Images.Where(names.Contains)], localTag, image, inUse, token),
             ct);

@@ -30,7 +30,7 @@ internal static class StackDiff
 
     private static void Write(Invocation cli, TextWriter output, NamespacePlanDto plan, bool hasHeading)
     {
-        var changes = plan.Changes.Where(one => one.Action is not (StackChangeDto.None or StackChangeDto.Refresh))
+        var changes = plan.Changes.Where(one => one.IsChange())
             .OrderBy(change => change.Action != StackChangeDto.Remove ? Array.IndexOf(Kinds, change.Kind) + Kinds.Length
                 : change.Kind == StackChangeDto.Service ? 0 : 1).ToList();
         if (changes.Find(change => change.Kind == StackChangeDto.Namespace) is { } own)

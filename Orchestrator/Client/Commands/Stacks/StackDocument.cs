@@ -35,7 +35,7 @@ internal static class StackDocument
 
     public static DesiredNamespaceDto Of(StackPlan plan) => new()
     {
-        Services = [.. plan.Services.Select(service => service.ToDto())],
+        Services = plan.Services,
         Networks = plan.Networks,
         Secrets = [.. plan.Secrets.Select(Of)],
         Configs = [.. plan.Configs.Select(Of)],
@@ -56,7 +56,7 @@ internal static class StackDocument
     public static List<string>? NamedServices(Invocation cli, IReadOnlyList<StackPlan> plans)
     {
         var services = plans.SelectMany(plan => plan.Services).ToList();
-        var keys = services.Select(service => service.Key);
+        var keys = services.Select(service => service.Key!);
         return cli.Arguments.Count == 1 ? null : [.. cli.Arguments.Skip(1).SelectMany(Find)];
 
         IEnumerable<string> Find(string name)

@@ -28,7 +28,7 @@ internal sealed class ServiceOrder(Section service, Stack stack)
             yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
     }
 
-    /// <inheritdoc cref="PlannedService.RestartsWith"/>
+    /// <inheritdoc cref="DesiredServiceDto.RestartsWith"/>
     public ImmutableArray<string> RestartsWith() =>
     [
         .. from entry in service.Children(DependsOn)

@@ -35,7 +35,7 @@ internal sealed class ServicePreStart(PlannedService owner, Section service, Sta
         var names = planned.ConvertAll(item => item.Spec.Name!);
         return planned.ConvertAll(item => item with
         {
-            RestartsWith = [.. owner.RestartsWith, .. names.Where(name => name != item.Spec.Name)],
+            RestartsWith = [.. owner.RestartsWith ?? [], .. names.Where(name => name != item.Spec.Name)],
         });
 
         string Awaited() => string.Join(',', planned is [.., var last]

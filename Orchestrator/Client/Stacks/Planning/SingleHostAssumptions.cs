@@ -16,21 +16,21 @@ internal static class SingleHostAssumptions
             where (callee.Spec.EndpointSpec?.Ports ?? []).Any(IsOnLoopback) && !HaveSameConstraints(caller, callee)
             select (caller, callee);
         foreach (var (caller, callee) in separable)
-            problems.Warning(caller.Location, $"services.{caller.Key}", $"it reaches the loopback port of {callee.Key} "
+            problems.Warning(caller.Source, $"services.{caller.Key}", $"it reaches the loopback port of {callee.Key} "
                 + "only on the same node: give both services the constraint node.hostname==NAME");
         foreach (var service in services.Where(service => service.Spec.Mode?.Replicated?.Replicas > 1))
             if (service.Spec.EndpointSpec?.Ports?.FirstOrDefault(IsFixedOnAddress) is { } port)
-                problems.Warning(service.Location, $"services.{service.Key}.ports", "each replica needs its own node, "
+                problems.Warning(service.Source, $"services.{service.Key}.ports", "each replica needs its own node, "
                     + $"because the port is published on {port.HostIp}: add nodes, or run one replica");
         if (services.FirstOrDefault(ResolvesNamesOnce) is { } proxy)
             foreach (var service in services.Where(service => service != proxy && HasUnstableHostname(service)))
-                problems.Warning(service.Location, $"services.{service.Key}.hostname", "this name gets a new address "
+                problems.Warning(service.Source, $"services.{service.Key}.hostname", "this name gets a new address "
                     + $"with each task, and {proxy.Key} may resolve it only once: use the name {service.Key} there");
         var unattachable = networks.Where(network => network.Spec is { Attachable: false })
             .Select(network => network.Name).ToList();
         foreach (var service in services
             .Where(service => MayStartContainers(service) && IsOnlyOn(service, unattachable)))
-            problems.Warning(service.Location, $"services.{service.Key}", "containers that it starts through Docker's "
+            problems.Warning(service.Source, $"services.{service.Key}", "containers that it starts through Docker's "
                 + "socket cannot join its networks: if they must, give a new network attachable: true");
     }
 

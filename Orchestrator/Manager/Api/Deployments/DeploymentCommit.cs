@@ -2,7 +2,6 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Upgrades;
-using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
@@ -11,29 +10,14 @@ using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>One attempt to store a stack's deployment or rollback. Its API writes are staged in <see cref="DryRun"/>, a
+/// <summary>One attempt to store a stack's deployment or rollback. Its API writes are staged in a
 /// private copy of the state, with the caller's permissions. The staged writes are committed as one Raft transaction,
 /// together with a stack revision (like a Helm release revision). Afterwards the leader performs the rollout, and
 /// prunes the objects that the stack no longer defines.</summary>
-internal sealed class DeploymentCommit
+internal sealed class DeploymentCommit(DeploymentRun run, DryRunCluster dryRun, IStackWrites desired)
 {
-    private readonly ManagerContext _manager;
-    private readonly string _stack;
-    private List<string> _namespaces = [];
-
-    /// <param name="namespaces">the namespaces of the stack's objects; the default one is the empty string</param>
-    public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
-    {
-        (_manager, _stack) = (manager, stack);
-        DryRun = new DryRunCluster(manager, isSubmission: true);
-        foreach (var ns in namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first
-            DryRun.Apply(StackHistorySync.Sync(DryRun.ContextIn(ns), stack));
-    }
-
-    public DryRunCluster DryRun { get; }
-
-    /// <summary>If null, no builds are recorded.</summary>
-    public BuiltTagLookup? Tags { get; init; }
+    private readonly string _stack = run.Stack;
+    private readonly List<string> _namespaces = [.. desired.StackNamespaces];
 
     /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
     public HashSet<int> Deferred { get; } = [];
@@ -42,62 +26,51 @@ internal sealed class DeploymentCommit
 
     public Dictionary<string, List<string>> Warnings { get; } = new(StringComparer.Ordinal); // by namespace
 
-    public IReadOnlyList<ProjectFiles> Files { get; init; } = [];
-
     public List<OneShotVerdict> OneShotVerdicts { get; } = [];
 
     /// <param name="order">the search that has staged the writes, in an order in which they succeed</param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
     /// <returns>false after a conflict with a concurrent change</returns>
-    public async Task<bool> TryStoreAsync(
-        WriteOrder order, IStackWrites desired, ILookup<string, string> services, CancellationToken ct)
+    public async Task<bool> TryStoreAsync(WriteOrder order, ILookup<string, string> services, CancellationToken ct)
     {
-        _namespaces = [.. desired.StackNamespaces];
-        var (revision, removals) = (desired.Revision, await DeferRemovalsAsync(order, desired.Writes, services));
+        var (revision, removals) = (desired.Revision, await DeferRemovalsAsync(order, services));
         foreach (var ns in _namespaces)
         {
-            var before = DryRun.Start.In(ns);
+            var before = dryRun.Start.In(ns);
             RequireNoRunningJob(before);
             // A caller who may not update services affects one-shots only through a rotation.
-            var release = DryRun.ReleaseOf(revision, ns, MayUpdateServicesIn(ns) ? services[ns] : [], Files);
-            var oneShots = await OneShotWrites.StageAsync(DryRun, ns, release, ct);
-            if (!MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
+            var release = run.ReleaseOf(dryRun, desired, ns, run.MayUpdateServicesIn(ns) ? services[ns] : []);
+            var oneShots = await OneShotWrites.StageAsync(dryRun, ns, release, ct);
+            if (!run.MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
                 continue;
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
-            DryRun.Apply(new CutoverPlanner(before, DryRun.State.In(ns), _stack).Plan([.. services[ns]]));
-            DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
-            AddWarnings(Warnings[ns] = [], before, DryRun.State.In(ns));
+            dryRun.Apply(new CutoverPlanner(before, dryRun.State.In(ns), _stack).Plan([.. services[ns]]));
+            dryRun.Apply(OneShotWaits.ForDeployment(before, dryRun.State.In(ns), _stack));
+            AddWarnings(Warnings[ns] = [], before, dryRun.State.In(ns));
             OneShotVerdicts.AddRange(oneShots.Verdicts);
             var deployment = (revision.Deployment ?? new()) with
             {
                 Services = [.. services[ns]], Removals = [.. removals[ns]],
             };
-            if (RecordsRevisionIn(ns))
+            if (run.RecordsRevisionIn(ns))
                 await RecordAsync(
                     ns, revision with { Deployment = deployment, Source = desired.SourceIn(ns) }, oneShots, ct);
         }
-        return await _manager.TryProposeAsync(DryRun.Writes, ct);
+        return await run.Manager.TryProposeAsync(dryRun.Writes, ct);
     }
-
-    /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,
-    /// because a new revision would supersede the deployments of other users.</summary>
-    private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied && MayUpdateServicesIn(ns);
-
-    private bool MayUpdateServicesIn(string ns) =>
-        _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
     /// <summary>Takes the prune writes out of the transaction, so that old objects stay until the rollout ends. An
     /// object is still removed at once if its namespace has no rollout to wait for.</summary>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
-        WriteOrder order, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
+        WriteOrder order, ILookup<string, string> services)
     {
-        var deferringNamespaces = _namespaces.Where(ns => RecordsRevisionIn(ns)
-            && Pruning.MustWaitFor(DryRun.Start.In(ns), DryRun.State.In(ns), _stack, services[ns])).ToList();
+        var deferringNamespaces = _namespaces.Where(ns => run.RecordsRevisionIn(ns)
+            && Pruning.MustWaitFor(dryRun.Start.In(ns), dryRun.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
         List<int> undoneWrites = deferringNamespaces.Count == 0 ? [] : order.UndoPruning();
         foreach (var index in undoneWrites)
         {
-            var (write, rejection) = (writes[index], order.Rejections.GetValueOrDefault(index));
+            var (write, rejection) = (desired.Writes[index], order.Rejections.GetValueOrDefault(index));
             if (rejection is { Code: not ErrorCodes.InUse }) // the leader repeats only the check for users
                 continue;
             if (deferringNamespaces.Contains(write.Namespace) && DeferrableRemovalOf(write) is { } removal)
@@ -106,7 +79,7 @@ internal sealed class DeploymentCommit
                 removals.Add((write.Namespace, removal));
             }
             else if (rejection is null)
-                await write.RunAsync(DryRun.Manager); // the write is not deferred, so stage it again
+                await write.RunAsync(dryRun.Manager); // the write is not deferred, so stage it again
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }
@@ -114,9 +87,9 @@ internal sealed class DeploymentCommit
     /// <returns>null if the write removes nothing, or a service whose data or host port is taken over</returns>
     private PlannedRemoval? DeferrableRemovalOf(DeploymentWrite write)
     {
-        var removed = write.RemovedFrom(DryRun.State);
+        var removed = write.RemovedFrom(dryRun.State);
         if (removed is Service service
-            && Pruning.MustRemoveAtOnce(DryRun.Start.In(write.Namespace), DryRun.State.In(write.Namespace), service))
+            && Pruning.MustRemoveAtOnce(dryRun.Start.In(write.Namespace), dryRun.State.In(write.Namespace), service))
             return null;
         return removed is null ? null : new() { Table = Change.TableOf(removed), Key = removed.Key };
     }
@@ -125,7 +98,7 @@ internal sealed class DeploymentCommit
     private void RequireNoRunningJob(StateSnapshot before)
     {
         if (_stack == StackLabels.Applied
-            || new StackObjects(before, _stack).Services.All(service => DryRun.State.Service(service.Id) is not null))
+            || new StackObjects(before, _stack).Services.All(service => dryRun.State.Service(service.Id) is not null))
             return;
         if (OneShots.RunningIn(before, _stack) is [var task, ..])
             throw ApiException.Conflict(
@@ -148,12 +121,12 @@ internal sealed class DeploymentCommit
 
     private async Task RecordAsync(string ns, StackRevision revision, OneShotPlan oneShots, CancellationToken ct)
     {
-        var context = DryRun.ContextIn(ns);
+        var context = dryRun.ContextIn(ns);
         revision = revision with
         {
             Namespace = ns,
             Meta = ObjectMeta.New(context.Now),
-            Author = context.State.Access is null ? "" : _manager.Caller.Name,
+            Author = context.State.Access is null ? "" : run.Manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             StartedOneShots = oneShots.Started,
             CheckedServices = FirstDeployments.ToStore(context.State, revision),
@@ -162,12 +135,12 @@ internal sealed class DeploymentCommit
                 StartedAt = context.Now, UploadServices = RequiredUploads.ToStore(context.State, revision),
             },
         };
-        if (Tags is not null)
-            DryRun.Apply(await Tags.RecordAsync(context.State, revision, ct));
+        if (run.Tags is not null)
+            dryRun.Apply(await run.Tags.RecordAsync(context.State, revision, ct));
         var (number, changes) = DeploymentLifecycle.Start(context, revision, oneShots.ChangesRuns);
         // The transaction fails if the namespace changes or is removed concurrently.
         var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
-        DryRun.Apply(namespaceRow is null ? changes : changes.Add(Change.Precondition(namespaceRow)));
+        dryRun.Apply(namespaceRow is null ? changes : changes.Add(Change.Precondition(namespaceRow)));
         Revisions[ns] = number;
     }
 }

@@ -54,13 +54,12 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         if (isSubmission)
             manager.Audit?.Name = $"{stack} (stack)";
         var batch = new RequestBatch(context, manager, deployment, ct);
-        var run = new DeploymentRun(manager, stack, batch.StackNamespaces)
+        var run = new DeploymentRun(manager, stack, isSubmission)
         {
-            IsSubmission = isSubmission,
-            Tags = new(context.Registries, manager.Time),
-            Files = OneShotMapper.FromDto(deployment.ProjectFiles),
+            Tags = new(context.Registries, manager.Time), Files = OneShotMapper.FromDto(deployment.ProjectFiles),
         };
-        var (_, outcome) = await run.RunAsync(dryRun => Task.FromResult(batch.RequireUpToDate(dryRun.Start)), ct);
+        var (_, outcome) = await run.RunAsync(
+            batch.StackNamespaces, dryRun => Task.FromResult(batch.RequireUpToDate(dryRun.Start)), ct);
         if (outcome.Order is null && isSubmission)
             manager.Audit?.Fail();
         if (outcome.Order is null)

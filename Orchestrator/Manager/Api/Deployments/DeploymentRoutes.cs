@@ -73,7 +73,7 @@ internal static class DeploymentRoutes
             $"DELETE {Own}/volume-backups/{{name}}", new(Verb.Delete, BackupEndpoints.Kind),
             call => BackupWrites.RemovePolicyAsync(call.Manager, SlotTemplates.Normalize(call.Name), call.Token)),
         [BindPaths] = new($"POST {Own}/paths/bind", new(Verb.Update, "service"), async call =>
-            call.Result.Paths = await new PathEndpoints(call.Api).PinAsync(
+            call.Result.Paths = await new PathEndpoints(call.Api!).PinAsync(
                 call.Manager, call.Body(PathJson.Wire.PathBindRequestDto), call.Token)),
         ["record paths"] = new($"POST {Own}/stacks/{{name}}/paths", new(Verb.Update, "service"), call =>
             PathTableEndpoints.StoreAsync(call.Manager, call.Name, call.Body(PathJson.Wire.PathTableDto), call.Token)),
@@ -139,8 +139,8 @@ internal static class DeploymentRoutes
         var sent = call.Body(WireJson.Default.NetworkCreateDto);
         if (call.Flag(StackNetworkWrites.UpdateFlag))
             await StackNetworkWrites.UpdateAsync(call.Manager, sent, call.Token);
-        else if (await NetworkCreation.StageAsync(call.Api, call.Manager, sent, call.Token) is { Warning: not "" } made)
-            call.Warn([made.Warning]);
+        else if (await NetworkCreation.StageAsync(call.Api!, call.Manager, sent, call.Token) is { Warning: not "" } one)
+            call.Warn([one.Warning]);
     }
 
     private static async Task UpdateServiceNameAsync(StagedCall call)

@@ -1,4 +1,6 @@
 using Orchestrator.Control.Stacks;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Stacks;
 
@@ -29,32 +31,28 @@ internal interface IStackWrites
 /// <summary>Runs a deployment or a rollback: stages its writes on a private copy of the state, and finds an order in
 /// which all are accepted. A submission also stores them in one transaction, and starts again after a conflict.
 /// </summary>
-/// <param name="namespaces">the namespaces of the stack's objects; the default one is the empty string</param>
-internal sealed class DeploymentRun(ManagerContext manager, string stack, IEnumerable<string> namespaces)
+/// <param name="IsSubmission">false stores nothing</param>
+internal sealed record DeploymentRun(ManagerContext Manager, string Stack, bool IsSubmission)
 {
-    /// <summary>False stores nothing.</summary>
-    public required bool IsSubmission { get; init; }
-
     /// <summary>The <see cref="PlanIdentity"/> that the plan must have; null accepts any.</summary>
     public string? ExpectedPlan { get; init; }
 
-    /// <inheritdoc cref="DeploymentCommit.Tags"/>
+    /// <summary>If null, no builds are recorded.</summary>
     public BuiltTagLookup? Tags { get; init; }
 
-    /// <inheritdoc cref="DeploymentCommit.Files"/>
     public IReadOnlyList<ProjectFiles> Files { get; init; } = [];
 
+    /// <param name="namespaces">those of the stack's objects; the default one is the empty string</param>
     /// <param name="describe">lists the writes for the state of one attempt</param>
     public async Task<(T Desired, DeploymentOutcome Outcome)> RunAsync<T>(
-        Func<DryRunCluster, Task<T>> describe, CancellationToken ct)
+        IEnumerable<string> namespaces, Func<DryRunCluster, Task<T>> describe, CancellationToken ct)
         where T : IStackWrites
     {
         for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
-            var commit = IsSubmission
-                ? new DeploymentCommit(manager, stack, namespaces) { Tags = Tags, Files = Files }
-                : null;
-            var dryRun = commit?.DryRun ?? new DryRunCluster(manager);
+            var dryRun = new DryRunCluster(Manager, IsSubmission);
+            foreach (var ns in IsSubmission ? namespaces.Where(RecordsRevisionIn) : [])
+                dryRun.Apply(StackHistorySync.Sync(dryRun.ContextIn(ns), Stack)); // drift gets its own revision first
             var desired = await describe(dryRun);
             // A preview keeps no pruned service, because a client may send its order one request at a time.
             var search = new WriteOrder(dryRun, desired.Writes) { MayTakeOverRoutes = IsSubmission };
@@ -64,30 +62,43 @@ internal sealed class DeploymentRun(ManagerContext manager, string stack, IEnume
             if (order is null)
                 return (desired, outcome);
             var services = desired.AwaitedServices(search.Rejections);
-            if (commit is null || ExpectedPlan is not null)
+            if (!IsSubmission || ExpectedPlan is not null)
             {
-                List<OneShotVerdict> verdicts = [.. services.SelectMany(ns => Preview(dryRun, desired, ns))];
+                var verdicts = services.SelectMany(ns => new OneShotPlan(
+                    dryRun.Start.In(ns.Key), dryRun.State.In(ns.Key), ReleaseOf(dryRun, desired, ns.Key, ns)).Verdicts)
+                    .ToList();
                 outcome =
                     outcome with { OneShots = verdicts, PlanId = PlanIdentity.Of(dryRun.Start, desired, verdicts) };
             }
             if (ExpectedPlan is not null && ExpectedPlan != outcome.PlanId)
                 throw ApiException.Conflict(
-                    $"the plan for stack {stack} has changed since its preview", ErrorCodes.DeploymentOutdated);
-            if (commit is null)
+                    $"the plan for stack {Stack} has changed since its preview", ErrorCodes.DeploymentOutdated);
+            if (!IsSubmission)
                 return (desired, outcome);
-            if (await commit.TryStoreAsync(search, desired, services, ct))
+            var commit = new DeploymentCommit(this, dryRun, desired);
+            if (await commit.TryStoreAsync(search, services, ct))
                 return (desired, outcome with { Commit = commit, OneShots = commit.OneShotVerdicts });
         }
-        throw ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
+        throw ApiException.Unavailable($"stack {Stack} keeps being modified concurrently: try again");
     }
 
-    /// <param name="services">those of one namespace</param>
-    private IEnumerable<OneShotVerdict> Preview(
-        DryRunCluster dryRun, IStackWrites desired, IGrouping<string, string> services)
+    /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,
+    /// because a new revision would supersede the deployments of other users.</summary>
+    public bool RecordsRevisionIn(string ns) => Stack != StackLabels.Applied && MayUpdateServicesIn(ns);
+
+    public bool MayUpdateServicesIn(string ns) =>
+        Manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
+
+    /// <summary>A promotion names its images as a build does, also those from a registry.</summary>
+    public Release ReleaseOf(DryRunCluster dryRun, IStackWrites desired, string ns, IEnumerable<string> services)
     {
-        var (before, after) = (dryRun.Start.In(services.Key), dryRun.State.In(services.Key));
-        var release = dryRun.ReleaseOf(desired.Revision, services.Key, services, Files);
-        return new OneShotPlan(before, after, release).Verdicts;
+        var target = new StackRevisions(dryRun.State.In(ns), Stack).All
+            .FirstOrDefault(revision => revision.Number == desired.Revision.RollbackTo);
+        return new(target is null ? ReleaseKind.Deployment : ReleaseKind.Rollback)
+        {
+            Services = [.. services], Files = Files, Target = target,
+            BuiltImages = [.. desired.Revision.BuiltImages, .. dryRun.Manager.PromotedImages!],
+        };
     }
 }
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control;
-using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Upgrades;
 
@@ -34,14 +33,6 @@ internal sealed class DryRunCluster : IProposer
     public Transaction Writes => Transaction.Join(_accepted, Start.Index) with { At = Manager.Time.GetUtcNow() };
 
     public ReconcileContext ContextIn(string ns) => new(State.In(ns), Manager.Time.GetUtcNow(), Manager.Ids);
-
-    /// <summary>A promotion names its images as a build does, also those from a registry.</summary>
-    public Release ReleaseOf(
-        StackRevision requested, string ns, IEnumerable<string> services, IReadOnlyList<ProjectFiles> files) =>
-        Release.Of(requested, State.In(ns), services, files) with
-        {
-            BuiltImages = [.. requested.BuiltImages, .. Manager.PromotedImages!],
-        };
 
     /// <summary>The caller must then check the routes of the final state.</summary>
     public void SkipRouteCheck() => Manager = Manager with { SkipsRouteCheck = true };

@@ -11,12 +11,8 @@ namespace Orchestrator.Manager.Api.Deployments;
 /// <param name="Manager">a dry run on behalf of the caller, in the request's namespace</param>
 internal sealed record StagedCall(ManagerContext Manager, DeploymentRequestDto Request, CancellationToken Token)
 {
-    /// <summary>Removals do not need it.</summary>
-    public ApiContext Api
-    {
-        get => field ?? throw new InvalidOperationException("only a removal can run without the API's context");
-        init;
-    }
+    /// <summary>Null only for a removal.</summary>
+    public ApiContext? Api { get; init; }
 
     /// <summary>The parsed body of a request that creates or updates a service. All its runs share it.</summary>
     public ServiceSpecDto? WrittenService { get; init; }

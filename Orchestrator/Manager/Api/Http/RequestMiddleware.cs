@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Backups;
+using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;
 
@@ -82,6 +83,8 @@ internal sealed partial class RequestMiddleware(
             StorageFailure.InUse => ApiException.Conflict(error.Message, ErrorCodes.InUse),
             StorageFailure.TooLarge => new(StatusCodes.Status500InternalServerError, error.Message),
         },
+        // As in Docker, only a registry's 4xx status is passed on.
+        RegistryException { Status: var status } => new(status is >= 400 and < 500 ? status : 500, error.Message),
         BadHttpRequestException bad => new(bad.StatusCode, bad.Message),
         ProposalException { Failure: ProposalFailure.TooLarge } =>
             new(StatusCodes.Status413PayloadTooLarge, error.Message),

@@ -40,7 +40,8 @@ internal static class BuiltImages
         var tag = PushedReference.TagOf(built);
         if (PrivateImages.OwnerOf(tag) is not null // another namespace has only the versions that it was given
             || ImageCatalog.Resolve(state, built.WithoutDigest)?.Name.Digest == built.Digest
-            || !state.AllNamespaces.Services.Values.Any(other => other.Namespace != ns && Uses(other.Spec, tag).Any()))
+            || !state.AllNamespaces.Services.Values.Where(other => other.Namespace != ns)
+                .SelectMany(other => other.Spec.Template.AllImages()).Any(image => ImageTag.TagOf(image) == tag))
             return;
         throw ApiException.Conflict(
             $"a service of another namespace uses the image {tag}, and would get this build with its next update. "
@@ -65,13 +66,4 @@ internal static class BuiltImages
     }
 
     public static bool HasTrustedAuthor(ServiceSpec spec) => !spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes);
-
-    /// <summary>The images of the spec that have this tag, pinned or not.</summary>
-    private static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)
-    {
-        foreach (var image in spec.Template.AllImages())
-            if (ImageName.TryParse(image, out var name) && (name.Tag.Length > 0 || name.Digest.Length == 0)
-                && PushedReference.TagOf(name) == tag)
-                yield return name;
-    }
 }

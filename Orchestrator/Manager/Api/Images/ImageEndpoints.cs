@@ -64,14 +64,7 @@ internal sealed class ImageEndpoints(ApiContext context)
             : RegistryCredentials.HostOf(credentials.Server);
         if (!ImageName.IsRegistry(registry))
             throw ApiException.Bad($"serveraddress: '{registry}' is not a valid registry host");
-        try
-        {
-            await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
-        }
-        catch (RegistryException e)
-        {
-            throw ImageLookups.ToApiError(e);
-        }
+        await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
         await Respond.JsonAsync(
             http, new LoginResponseDto { Status = "Login Succeeded" }, WireJson.Default.LoginResponseDto);
     }

@@ -5,8 +5,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Looks images up for one request, each only once. Registry errors become <see cref="ApiException"/>.
-/// </summary>
+/// <summary>Looks images up for one request, each only once.</summary>
 /// <remarks>Each <c>auth</c> is the value of a <see cref="RegistryHeader"/>; null uses the stored credentials.
 /// </remarks>
 internal sealed class ImageLookups(ApiContext context)
@@ -28,7 +27,7 @@ internal sealed class ImageLookups(ApiContext context)
         var image = AllowedImage(manager, name);
         return new ImageTag(manager.State, image).Resolve() is { } copy
             ? new(ConfigType, copy.Name.Digest, copy.Image.Size) { Platforms = [copy.Platform] }
-            : await MapErrorsAsync(FindAsync(manager, image, auth, ct));
+            : await FindAsync(manager, image, auth, ct);
     }
 
     /// <summary>If the lookup fails, the service keeps its image with this tag, or gets the tag unpinned.</summary>
@@ -57,23 +56,7 @@ internal sealed class ImageLookups(ApiContext context)
     /// </summary>
     public Task<IReadOnlyList<string>> VolumesAsync(
         ManagerContext manager, string name, string? auth, CancellationToken ct) =>
-        _volumes.GetOrAdd((manager.Namespace, name), _ => MapErrorsAsync(FindVolumesAsync(manager, name, auth, ct)));
-
-    /// <summary>Passes on the registry's 4xx status. Any other failure is a 500, as in Docker.</summary>
-    public static ApiException ToApiError(RegistryException error) =>
-        new(error.Status is >= 400 and < 500 ? error.Status : 500, error.Message);
-
-    private static async Task<T> MapErrorsAsync<T>(Task<T> lookup)
-    {
-        try
-        {
-            return await lookup;
-        }
-        catch (RegistryException e)
-        {
-            throw ToApiError(e);
-        }
-    }
+        _volumes.GetOrAdd((manager.Namespace, name), _ => FindVolumesAsync(manager, name, auth, ct));
 
     private Task<RegistryImage> FindAsync(
         ManagerContext manager, ImageName image, string? auth, CancellationToken ct) =>

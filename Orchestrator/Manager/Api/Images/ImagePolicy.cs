@@ -26,18 +26,15 @@ internal static class ImagePolicy
     /// <summary>Checks only changed images, so a service can still be updated after the allowlist changes.</summary>
     public static void Admit(ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
-        foreach (var change in changes)
-            if (change.Value is Service service)
-                AdmitChanged(manager, state, state.Service(service.Id)?.Spec.Template, service.Spec);
-    }
-
-    private static void AdmitChanged(ManagerContext manager, StateSnapshot state, TaskTemplate? old, ServiceSpec next)
-    {
-        if (next.Template.Container.Image != old?.Container.Image)
-            AdmitImage(manager, state, next, next.Template.Container.Image);
-        foreach (var podContainer in next.Template.PodContainers())
-            if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
-                AdmitImage(manager, state, next, podContainer.Container.Image);
+        foreach (var service in changes.Select(change => change.Value).OfType<Service>())
+        {
+            var (old, next) = (state.Service(service.Id)?.Spec.Template, service.Spec.Template);
+            if (next.Container.Image != old?.Container.Image)
+                AdmitImage(manager, state, service.Spec, next.Container.Image);
+            foreach (var podContainer in next.PodContainers())
+                if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
+                    AdmitImage(manager, state, service.Spec, podContainer.Container.Image);
+        }
     }
 
     private static void AdmitImage(ManagerContext manager, StateSnapshot state, ServiceSpec spec, string image)

@@ -130,7 +130,7 @@ internal sealed class ImageTag(StateSnapshot state, ImageName name, ServiceSpec?
         + $"a push or a registry. Push the tag, or name the build: {PrivateText}";
 
     /// <returns>null for a name with only a digest</returns>
-    private static string? TagOf(string image) =>
+    public static string? TagOf(string image) =>
         ImageName.TryParse(image, out var name) && name is not { Tag: "", Digest.Length: > 0 }
             ? PushedReference.TagOf(name)
             : null;

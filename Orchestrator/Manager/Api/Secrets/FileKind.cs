@@ -16,4 +16,9 @@ internal sealed record FileKind(
     public static FileKind Config { get; } = new(
         "config", TaskFileSpecDto.ConfigBytes, New: (id, name) => new Config { Id = id, Name = name },
         Find: Lookups.Config, All: state => state.Configs.Values);
+
+    public static FileKind Of(string name) => name == Secret.Name ? Secret : Config;
+
+    public SecretOrConfig? Named(StateSnapshot state, string name) =>
+        this == Secret ? state.SecretNamed(name) : state.ConfigNamed(name);
 }

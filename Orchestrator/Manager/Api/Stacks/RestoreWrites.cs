@@ -26,8 +26,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 await ReleaseSwappedDomainsAsync(service.Spec, ct);
                 return await RestoreServiceAsync(service, ct);
             case StackChangeDto.ServiceName:
-                var kubeService = Find(revision.ServiceNames, item => item.Name == name);
-                return await manager.CommitAsync(state => RestoreKubeService(state, kubeService), ct);
+                return await RestoreKubeServiceAsync(Find(revision.ServiceNames, item => item.Name == name), ct);
             case StackChangeDto.Secret or StackChangeDto.Config:
                 await RestoreSecretOrConfigAsync(
                     Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind), ct);
@@ -94,18 +93,16 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         }
     }
 
-    private IEnumerable<Change> RestoreKubeService(StateSnapshot state, ServiceNameSpec recorded)
+    private async Task<IReadOnlyList<string>> RestoreKubeServiceAsync(ServiceNameSpec recorded, CancellationToken ct)
     {
-        var (current, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
+        var current = manager.State.Named(StoredKinds.ServiceNames, recorded.Name);
         RequireToWrite(StackChangeDto.ServiceName, recorded.Name, current);
-        var spec = new RollbackTarget(state, revision).Resolve(recorded);
-        spec = ServiceNameMapper.FromDto(state, ServiceNameMapper.ToDto(spec, spec.Network.Value)); // validates it
+        var spec = new RollbackTarget(manager.State, revision).Resolve(recorded);
+        var dto = ServiceNameMapper.ToDto(spec, spec.Network.Value);
         if (current is not null)
-            return ServiceNameWrites.Update(manager, state, current, spec);
-        return ServiceNameWrites.Create(state, new ServiceNameRecord
-        {
-            Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), Namespace = manager.Namespace, Spec = spec,
-        });
+            return await ServiceNameWrites.UpdateAsync(manager, current.Id, current.Meta.Version, dto, ct);
+        await ServiceNameWrites.CreateAsync(manager, dto, ct);
+        return [];
     }
 
     private Task RestoreSecretOrConfigAsync(RecordedFile file, CancellationToken ct)

@@ -58,34 +58,17 @@ internal sealed class RollbackOrder : IStackWrites
 
     private string? ClientLogin { get; init; }
 
-    /// <summary>Nothing is stored.</summary>
-    /// <exception cref="ApiException">lists all rejected changes</exception>
-    public static async Task<StackRollbackDto> PlanAsync(
-        ManagerContext manager, StackRevision target, CancellationToken ct)
-    {
-        manager = manager with { IsRollback = true };
-        var run = new DeploymentRun(manager, target.Stack, [manager.Namespace]) { IsSubmission = false };
-        var (order, outcome) = await run.RunAsync(
-            dryRun => Task.FromResult(new RollbackOrder(manager, dryRun.Manager.State, target, ct)), ct);
-        return order.Report(outcome);
-    }
-
-    /// <summary>Stores the rollback as a deployment.</summary>
+    /// <summary>Previews the rollback, or stores it as a deployment.</summary>
     /// <param name="find">finds the revision to roll back to, in the state of the stack's namespace</param>
-    /// <inheritdoc cref="PlanAsync"/>
-    public static async Task<StackRollbackDto> SubmitAsync(
-        ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, BuiltTagLookup? tags,
-        CancellationToken ct, string? clientLogin = null, string? plan = null)
+    /// <exception cref="ApiException">lists all rejected changes</exception>
+    public static async Task<StackRollbackDto> RunAsync(
+        DeploymentRun run, Func<StateSnapshot, StackRevision> find, CancellationToken ct, string? login = null)
     {
-        manager = manager with { IsRollback = true };
-        var run = new DeploymentRun(manager, stack, [manager.Namespace])
-        {
-            IsSubmission = true, Tags = tags, ExpectedPlan = plan,
-        };
-        var (order, outcome) = await run.RunAsync(dryRun =>
+        var manager = run.Manager with { IsRollback = true };
+        var (order, outcome) = await (run with { Manager = manager }).RunAsync([manager.Namespace], dryRun =>
         {
             var state = dryRun.Manager.State;
-            return Task.FromResult(new RollbackOrder(manager, state, find(state), ct) { ClientLogin = clientLogin });
+            return Task.FromResult(new RollbackOrder(manager, state, find(state), ct) { ClientLogin = login });
         }, ct);
         return order.Report(outcome);
     }

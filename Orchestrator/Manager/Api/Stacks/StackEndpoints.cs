@@ -6,6 +6,7 @@ using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Nodes;
@@ -104,10 +105,12 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = ResolveStack(http);
         var number = http.Number("to", "revision");
-        var result = await RollbackOrder.SubmitAsync(
-            manager, stack, state => RequireRevision(state, stack, number),
-            new BuiltTagLookup(context.Registries, manager.Time), http.RequestAborted, http.Argument("login"),
-            Wire.OrNull(http.Argument("plan")));
+        var run = new DeploymentRun(manager, stack, IsSubmission: true)
+        {
+            Tags = new(context.Registries, manager.Time), ExpectedPlan = Wire.OrNull(http.Argument("plan")),
+        };
+        var result = await RollbackOrder.RunAsync(
+            run, state => RequireRevision(state, stack, number), http.RequestAborted, http.Argument("login"));
         await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 
@@ -162,9 +165,9 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = ResolveStack(http);
         var state = WithSyncedHistory(manager, stack);
         var revision = RequireRevision(state, stack, http.Number("to", "revision"));
-        var plan = StackRevisionMapper.WithFields(
-            await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted), state, revision);
-        await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
+        var plan = await RollbackOrder.RunAsync(new(manager, stack, false), _ => revision, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, StackRevisionMapper.WithFields(plan, state, revision), StackHistoryJson.Wire.StackRollbackDto);
     }
 
     private async Task RestoreObjectAsync(HttpContext http)

@@ -184,12 +184,12 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
         {
             StackRevision? target = null;
             var marking = model.Commands.Marking(manager, () => new Command.RollBack(target!, to is not null));
-            return RollbackOrder.SubmitAsync(marking, Stack, state =>
+            return RollbackOrder.RunAsync(new(marking, Stack, IsSubmission: true), state =>
             {
                 var history = new StackRevisions(state, Stack);
                 return target = history.All.FirstOrDefault(one => one.Number == (to ?? history.DefaultRollbackTarget))
                     ?? throw ApiException.Bad("no such revision");
-            }, tags: null, None);
+            }, None);
         });
     }
 

@@ -150,15 +150,7 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
         return DefaultLimit;
     }
 
-    private string? ReadText(string path)
-    {
-        try
-        {
-            return Encoding.UTF8.GetString(cli.Context.ReadFile(path));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null; // the builder reports it
-        }
-    }
+    /// <summary>The builder reports an unreadable file.</summary>
+    private string? ReadText(string path) =>
+        FileErrors.OrElse<string?>(() => Encoding.UTF8.GetString(cli.Context.ReadFile(path)), fallback: null);
 }

@@ -60,12 +60,9 @@ internal sealed class AbandonedData(StackChanges changes)
     private static List<string> Unnamed(ServiceChange change) =>
         [.. Unmounted(change).Select(mount => $"{change.Name} has {mount.Target} in volume {NameOf(mount)}")];
 
-    private static IEnumerable<string> Warnings(ServiceChange change)
-    {
-        foreach (var mount in Unmounted(change))
-            yield return $"service {change.Name} no longer has a volume at {mount.Target}: the data in volume "
-                + $"{NameOf(mount)} is kept, but not mounted";
-    }
+    private static IEnumerable<string> Warnings(ServiceChange change) => Unmounted(change).Select(mount =>
+        $"service {change.Name} no longer has a volume at {mount.Target}: the data in volume {NameOf(mount)} is kept, "
+        + "but not mounted");
 
     /// <summary>Excludes the volumes that the service gets from another one.</summary>
     private static IEnumerable<MountDto> OwnVolumes(ServiceSpecDto? spec) => (spec?.Mounts() ?? []).Where(mount =>

@@ -35,7 +35,8 @@ internal sealed class ComposeTranslation(StackChanges changes, ImageLookups look
         {
             return await lookups.VolumesAsync(changes.Manager, image!, change.RegistryAuth, ct);
         }
-        catch (ApiException e) when (e.Status != StatusCodes.Status503ServiceUnavailable)
+        catch (Exception e) when (
+            e is RegistryException or ApiException { Status: not StatusCodes.Status503ServiceUnavailable })
         {
             return null;
         }

@@ -38,14 +38,11 @@ internal sealed class DeploymentPlanner(
             .ToList();
         if (namespaces.Distinct().Count() < namespaces.Count)
             throw ApiException.Bad("Namespaces: a namespace is listed twice");
-        var run = new DeploymentRun(manager, stack, namespaces)
+        var run = new DeploymentRun(manager, stack, isSubmission)
         {
-            IsSubmission = isSubmission,
-            ExpectedPlan = first.Plan,
-            Tags = _tags,
-            Files = OneShotMapper.FromDto(first.ProjectFiles),
+            ExpectedPlan = first.Plan, Tags = _tags, Files = OneShotMapper.FromDto(first.ProjectFiles),
         };
-        var (planned, outcome) = await run.RunAsync(async dryRun =>
+        var (planned, outcome) = await run.RunAsync(namespaces, async dryRun =>
         {
             var document = Interlocked.Exchange(ref first, null) ?? copyDocument();
             List<StackChanges> all = [];

@@ -25,9 +25,7 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
 
     public static FileChange Of(StackChanges changes, FileKind kind, DesiredFileDto planned)
     {
-        var current = kind == FileKind.Secret
-            ? changes.State.SecretNamed(planned.Name)
-            : (SecretOrConfig?)changes.State.ConfigNamed(planned.Name);
+        var current = kind.Named(changes.State, planned.Name);
         var action = (planned.Spec, current) switch
         {
             (null, _) => StackChangeDto.None,

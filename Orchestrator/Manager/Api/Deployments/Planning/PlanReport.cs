@@ -12,7 +12,7 @@ internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IRea
 
     public void Add(PlannedWrite write, DeploymentResultDto result)
     {
-        if (write.Request.Action == DeploymentRoutes.BindPaths)
+        if (write.Action == DeploymentRoutes.BindPaths)
             AddPins(result);
         if (write.Change is not { } change)
             return;
@@ -106,8 +106,7 @@ internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IRea
         var notices =
             from service in changes.MayRead("task") ? changes.Services : []
             where changes.GetsUploads(service)
-            where _shown.Exists(one =>
-                one.Name == service.Name && one.Action is StackChangeDto.None or StackChangeDto.Refresh)
+            where _shown.Exists(one => one.Name == service.Name && !one.IsChange())
             from task in changes.State.TasksOf(service.Stored!.Id).Values
             where RequiredUploads.AreMissing(changes.State, task)
             select $"{service.Name}: {task.Status.Notice}";

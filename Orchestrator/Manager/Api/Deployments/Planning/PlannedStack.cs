@@ -25,12 +25,12 @@ internal sealed class PlannedStack : IStackWrites
             all[0].Warnings.Add("your roles do not allow this deployment, so it was only partly validated.");
             _writes.ForEach(ReplaceWithComparison);
         }
-        _writes.ForEach(write => write.Request.Optional = write.Tolerates is not null);
+        _writes.ForEach(write => write.Optional = write.Tolerates is not null);
         var document = all[0].Document;
         var deployment = new DeploymentDto
         {
             Stack = all[0].Stack,
-            Requests = _writes.ConvertAll(write => write.Request),
+            Requests = _writes,
             Placement = document.Placement,
             ShowValues = document.ShowValues,
             ListsUnappliedKeys = true,
@@ -41,12 +41,11 @@ internal sealed class PlannedStack : IStackWrites
         };
         // A service can be compared only if the objects that it uses exist. The caller learns nothing from their
         // creation.
-        var trusted = _writes.FindAll(write => write.IsAuthorized || (onlyCompares && IsPrerequisite(write.Request)));
-        _batch = new(api, manager, deployment, ct, request =>
-            trusted.Exists(write => ReferenceEquals(write.Request, request)) ? Caller.Local : manager.Caller);
-
-        static bool IsPrerequisite(DeploymentRequestDto request) =>
-            request.Action is "create namespace" or "create network" or "create secret" or "create config";
+        _batch = new(api, manager, deployment, ct, request => request is PlannedWrite { IsAuthorized: true }
+            || (onlyCompares
+                && request.Action is "create namespace" or "create network" or "create secret" or "create config")
+            ? Caller.Local
+            : manager.Caller);
     }
 
     public IReadOnlyList<DeploymentWrite> Writes => _batch.Writes;
@@ -80,7 +79,7 @@ internal sealed class PlannedStack : IStackWrites
         foreach (var (changes, _) in _namespaces.Where(ns => ns.Changes.Document.Semantics != DesiredStackDto.Swarm))
             await ExternalVolumes.RequireAsync(_api, changes, outcome.After.In(changes.Manager.Namespace), _ct);
         foreach (var (changes, _) in _namespaces)
-            await VolumeChanges.RefuseAsync(_api, changes, outcome.After.In(changes.Manager.Namespace), _ct);
+            await VolumeOptionChanges.RefuseAsync(_api, changes, outcome.After.In(changes.Manager.Namespace), _ct);
     }
 
     public async Task<StackPlanDto> ReportAsync(DeploymentOutcome outcome)
@@ -107,7 +106,7 @@ internal sealed class PlannedStack : IStackWrites
     {
         write.Tolerates = error => write.Service is null || error.Status == StatusCodes.Status409Conflict;
         if (write.Service is { } service)
-            write.Request.Action =
+            write.Action =
                 service.Stored is null ? DeploymentRoutes.PlaceService : DeploymentRoutes.CompareService;
     }
 
@@ -117,7 +116,7 @@ internal sealed class PlannedStack : IStackWrites
         {
             var (write, error) = (_writes[pair.Key], pair.Value);
             var (status, fix) = write.Explain?.Invoke(error) ?? (error.Status, null);
-            var ns = write.Request.Namespace ?? _manager.Caller.Namespace;
+            var ns = write.Namespace ?? _manager.Caller.Namespace;
             return (Status: status,
                 Dto: new ErrorCauseDto { Namespace = ns, Message = $"{write.Subject}: {error.Message}", Fix = fix });
         });

@@ -1,10 +1,8 @@
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>One API request of a planned deployment.</summary>
-internal sealed class PlannedWrite(DeploymentRequestDto request)
+internal sealed record PlannedWrite : DeploymentRequestDto
 {
-    public DeploymentRequestDto Request => request;
-
     /// <summary>For an error, with its location in the files.</summary>
     public required string Subject { get; set; }
 

@@ -5,6 +5,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.ServiceNames;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
@@ -42,13 +43,13 @@ internal sealed class StackWrites
                 .IsAuthorized = true;
         // The validation of a policy depends on the secrets and services.
         int[] validated = [.. Enumerable.Range(start, all.Count - start).Where(index => all[index].Service is not null
-            || all[index].Request.Action is "create secret" or "rotate secret")];
+            || all[index].Action is "create secret" or "rotate secret")];
         foreach (var backup in changes.Backups.Where(change => change.IsChange))
         {
             var change = ChangeOf(StackChangeDto.BackupPolicy, backup.Volume, backup.Current is null);
             Add(backup.Planned.Location, change with { Fields = backup.Fields },
                 Json(backup.Desired, VolumeBackupJson.Wire.BackupPolicyDto), validated)
-                .Request.Action = DeploymentRoutes.SetBackupPolicy;
+                .Action = DeploymentRoutes.SetBackupPolicy;
         }
         foreach (var removal in changes.Removals.Except(early).OrderBy(one => one.Kind != StackChangeDto.BackupPolicy))
             AddRemoval(removal, IsFile(removal.Kind) ? DeploymentPhases.Finish : DeploymentPhases.Prune);
@@ -82,12 +83,12 @@ internal sealed class StackWrites
     {
         int[] first =
             [.. Earlier("create namespace", [_changes.Name]), .. Earlier("update namespace", [_changes.Name])];
-        var request = new DeploymentRequestDto
+        _indexes[$"{action} {name}"] = _all.Count;
+        _all.Add(new()
         {
             Action = action, Namespace = _changes.Name, Name = name, Body = body, After = [.. first.Union(after ?? [])],
-        };
-        _indexes[$"{action} {name}"] = _all.Count;
-        _all.Add(new(request) { Subject = subject });
+            Subject = subject,
+        });
         return _all[^1];
     }
 
@@ -105,7 +106,7 @@ internal sealed class StackWrites
             return;
         var body = Json(new NamespaceDto { Name = _changes.Name, Quota = changed }, AccessJson.Wire.NamespaceDto);
         var write = Add(null, ChangeOf(StackChangeDto.Namespace, _changes.Name, _changes.IsNew), body);
-        write.Request.Namespace = null; // the namespace may not exist yet
+        write.Namespace = null; // the namespace may not exist yet
         if (!_changes.IsNew)
             (write.Change!.Summary, write.Explain) = ("quota changed", ExplainApplied);
 
@@ -123,7 +124,7 @@ internal sealed class StackWrites
         if (planned.Shared)
             spec.Labels = Wire.Strings(spec.Labels).SetItem(StackLabels.SharedNetwork, "true");
         var request = Add(planned.Location, ChangeOf(StackChangeDto.Network, planned.Name, isNew: stored is null),
-            Json(spec, WireJson.Default.NetworkCreateDto)).Request;
+            Json(spec, WireJson.Default.NetworkCreateDto));
         request.Action = "create network";
         request.Query = new Dictionary<string, string> { [StackNetworkWrites.UpdateFlag] = stored is null ? "0" : "1" };
 
@@ -166,7 +167,7 @@ internal sealed class StackWrites
         var omitted = _changes.Deployed.Select(one => one.Spec.Name).Except(_changes.Services.Select(one => one.Name));
         var deferred = _changes.Services.Where(service => service.AwaitedJobs.Any() && file.IsUsedBy(service.Current))
             .Select(service => service.Name).Concat(_changes.Document.Only is null ? [] : omitted);
-        write.Request.Query = new Dictionary<string, string> { ["deferred"] = string.Join(',', deferred) };
+        write.Query = new Dictionary<string, string> { ["deferred"] = string.Join(',', deferred) };
         if (spec.Labels?.GetValueOrDefault(AppliedLabels.Origin) is { } origin) // it stores an applied manifest
             (write.Subject, write.Explain) = (origin, ExplainApplied);
         else
@@ -207,18 +208,16 @@ internal sealed class StackWrites
     private void AddRemoval(RemovalDto removal, string phase)
     {
         var write = Add(null, new() { Kind = removal.Kind, Name = removal.Name, Action = StackChangeDto.Remove }, null);
-        (write.Request.Phase, write.Subject) = (phase, $"removing {write.Subject}");
+        (write.Phase, write.Subject) = (phase, $"removing {write.Subject}");
         if (!IsFile(removal.Kind))
             return;
-        var labels = (removal.Kind == StackChangeDto.Secret
-            ? _changes.State.SecretNamed(removal.Name)
-            : (SecretOrConfig?)_changes.State.ConfigNamed(removal.Name))?.Labels;
+        var labels = FileKind.Of(removal.Kind).Named(_changes.State, removal.Name)?.Labels;
         var isVisible = _changes.MayRead(removal.Kind);
         if (isVisible && labels?.GetValueOrDefault(AppliedLabels.Origin) is { } origin)
             (write.Subject, write.Explain) = (origin, ExplainApplied);
         else
             write.Subject = (isVisible ? StackChanges.OriginOf(labels) : null) ?? removal.Name;
-        write.Request.Query = new Dictionary<string, string> { ["retain"] = "1" }; // keeps a copy for a rollback
+        write.Query = new Dictionary<string, string> { ["retain"] = "1" }; // keeps a copy for a rollback
         // Earlier specs may still refer to the file, so that a failed update can be rolled back. The error lists the
         // services whose current specs use it, which make it a real conflict.
         write.Tolerates = error =>
@@ -270,9 +269,9 @@ internal sealed class StackWrites
             var write = Add(null, ChangeOf(StackChangeDto.Service, change.Name, change.Stored is null),
                 Json(change.Desired, WireJson.Default.ServiceSpecDto), [.. PrerequisitesOf(change)]);
             (write.Service, write.Subject) = (change, StackChanges.At(change.Planned.Location, change.Subject));
-            (write.Request.Query, write.Request.RegistryAuth) = (QueryOf(change), change.RegistryAuth);
+            (write.Query, write.RegistryAuth) = (QueryOf(change), change.RegistryAuth);
             // The caller must not learn whether credentials equal the stored ones.
-            write.Request.Force = change.Resumes || change.RegistryAuth is not null;
+            write.Force = change.Resumes || change.RegistryAuth is not null;
         }
     }
 

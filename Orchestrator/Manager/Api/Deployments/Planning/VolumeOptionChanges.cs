@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Volumes;
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>An engine sets a volume's driver, options and labels only when it creates the volume.</summary>
-internal static class VolumeChanges
+internal static class VolumeOptionChanges
 {
     private const string Driver = "driver or driver_opts";
 
