@@ -18,13 +18,15 @@ public static partial class ManifestReader
                 return Marker().IsMatch(text);
             if (!text.Contains("kind") && !text.Contains("apiVersion"))
                 return false; // saves parsing a Compose file twice
-            return YamlReader.ReadAll(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
-                .Any(map => (map.Find("apiVersion") ?? map.Find("kind")) is not null && map.Find("services") is null);
+            return YamlReader.ReadAll(text, new ComposeFile("", "", ""), new ProblemList(), IsObject).Any(IsObject);
         }
         catch (Exception e) when (e is ComposeException or FormatException)
         {
             return Marker().IsMatch(text);
         }
+
+        static bool IsObject(YamlValue document) => document is YamlMap map
+            && (map.Find("apiVersion") ?? map.Find("kind")) is not null && map.Find("services") is null;
     }
 
     /// <summary>Skips empty documents and unpacks lists.</summary>

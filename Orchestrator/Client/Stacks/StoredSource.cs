@@ -38,7 +38,7 @@ internal static partial class StoredSource
 
     /// <summary>Other tools' extensions have no effect, and hold the anchors of secrets and variables. A file without a
     /// secret's content is refused, whereas a placeholder would be deployed.</summary>
-    [GeneratedRegex(@"^(secrets\.\*\.content$|(\w+\.\*\.)?x-(?!swarmnet))|/last-applied-configuration$")]
+    [GeneratedRegex(@"^(secrets\.\*\.content$|(\w+\.\*\.)?x-(?!swarmnet)|(?s:.*)/last-applied-configuration$)")]
     private static partial Regex Omitted();
 
     /// <summary>The values of variables, build arguments and driver options.</summary>

@@ -36,8 +36,9 @@ internal sealed partial class YamlReader
 
     /// <summary>Reads all documents. A key may be repeated with the same scalar, as templates often do.</summary>
     /// <exception cref="ComposeException">the text is invalid or too large</exception>
-    public static List<YamlValue> ReadAll(string text, ComposeFile file, ProblemList problems) =>
-        Parse(new YamlReader(text, file, problems) { _allowsDuplicates = true }, reader => reader.ReadDocuments());
+    public static List<YamlValue> ReadAll(
+        string text, ComposeFile file, ProblemList problems, Func<YamlValue, bool>? isLast = null) =>
+        Parse(new(text, file, problems) { _allowsDuplicates = true }, reader => reader.ReadDocuments(isLast));
 
     private static T Parse<T>(YamlReader reader, Func<YamlReader, T> read)
     {
@@ -83,13 +84,15 @@ internal sealed partial class YamlReader
             : throw ErrorAt(next, "a second YAML document starts here: move it to a separate file");
     }
 
-    private List<YamlValue> ReadDocuments()
+    private List<YamlValue> ReadDocuments(Func<YamlValue, bool>? isLast)
     {
         var documents = new List<YamlValue>();
         NextEvent(); // the start of the stream
         while (NextEvent() is not StreamEnd) // the start of a document
         {
             documents.Add(ReadValue(0));
+            if (isLast?.Invoke(documents[^1]) == true)
+                break;
             NextEvent(); // the end of the document
             _anchors.Clear();
         }

@@ -53,7 +53,7 @@ internal static class ServiceNameMapper
             CreatedAt = kubeService.Meta.CreatedAt,
             UpdatedAt = kubeService.Meta.UpdatedAt,
             Namespace = Namespaces.FromStored(kubeService.Namespace),
-            Spec = ToDto(spec, network?.Name ?? spec.Network.Value),
+            Spec = SpecOf(state, kubeService),
             FullName = ClusterDomain.FullName(spec.DnsName, kubeService.Namespace),
             Addresses = kubeService.Address switch
             {
@@ -68,6 +68,9 @@ internal static class ServiceNameMapper
         bool IsReadyEndpoint(ServiceTask task) => task.Status.IsServing && task.IsDesiredToRun()
             && spec.Services.Any(selector => SlotTargets.Includes(selector, state.NameOf(task)));
     }
+
+    public static ServiceNameSpecDto SpecOf(StateSnapshot state, ServiceNameRecord kubeService) =>
+        ToDto(kubeService.Spec, state.Network(kubeService.Spec.Network)?.Spec.Name ?? kubeService.Spec.Network.Value);
 
     public static ServiceNameSpecDto ToDto(ServiceNameSpec spec, string network) => new()
     {

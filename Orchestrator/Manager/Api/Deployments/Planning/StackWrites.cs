@@ -140,7 +140,7 @@ internal sealed class StackWrites
         foreach (var planned in _changes.Desired.ServiceNames)
         {
             var (spec, stored) = (planned.Spec, _changes.State.Named(StoredKinds.ServiceNames, planned.Spec.Name!));
-            var current = stored is null ? null : ServiceNameMapper.ToDto(_changes.State, stored).Spec;
+            var current = stored is null ? null : ServiceNameMapper.SpecOf(_changes.State, stored);
             if (areNew != (current is null) || (current is not null && ServiceNameRules.AreSame(spec, current)))
                 continue;
             var change = ChangeOf(StackChangeDto.ServiceName, spec.Name!, areNew);
