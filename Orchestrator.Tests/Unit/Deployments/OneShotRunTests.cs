@@ -194,6 +194,20 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_rollback_to_a_superseded_revision_starts_no_dependent_without_its_one_shot()
+    {
+        await DeployAsync(1);
+        _rig.Slow.Add("2");
+        await DeployAsync(2);
+        await _rig.SucceedAsync(RollBack);
+        _rig.Failing.Add("2");
+        _rig.Slow.Clear();
+        await _rig.SucceedAsync("stack history shop");
+        await _rig.SucceedAsync("stack rollback -d --to 2 shop");
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2 2", "1")));
+    }
+
+    [Test]
     public async Task A_rotation_runs_it_also_after_the_rollback_of_another_change()
     {
         await DeployAsync(1);

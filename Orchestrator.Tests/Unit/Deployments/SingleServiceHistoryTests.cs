@@ -69,6 +69,17 @@ public sealed class SingleServiceHistoryTests
     }
 
     [Test]
+    public async Task A_rollback_to_its_revision_starts_no_other_service_without_its_migration()
+    {
+        _rig.Failing.Add("2");
+        await _rig.DeployAsync(File(2));
+        await DeployAsync("worker", File(2).Replace("worker:1", "worker:2", StringComparison.Ordinal));
+        await _rig.SucceedAsync("stack rollback -d shop");
+        await _rig.SucceedAsync("stack rollback -d --to 3 shop");
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2 2", "1")));
+    }
+
+    [Test]
     public async Task A_promotion_runs_an_older_registry_image_of_the_one_shot()
     {
         const string Promote = "stack deploy -d --resolve-image never --images-from default/trial shop";

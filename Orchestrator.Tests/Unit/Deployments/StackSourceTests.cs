@@ -41,6 +41,17 @@ public sealed class StackSourceTests
         Assert.That((denied.Out, denied.Error.Contains("needed to show the values")), Is.EqualTo(("", true)));
     }
 
+    [TestCase("'https://ci:hunter2@git.test/shop.git'")]
+    [TestCase("{context: 'https://ci:hunter2@git.test/shop.git'}")]
+    [TestCase("{context: ., cache_to: ['type=s3,secret_access_key=hunter2']}")]
+    [TestCase("{context: ., dockerfile_inline: \"FROM app\\nENV KEY hunter2\"}")]
+    public async Task The_credentials_of_a_build_are_hidden(string build)
+    {
+        await _project.DeployAsync(Compose($"web: image: app, build: {build}", "job: image: job, build: {target: tests}"));
+        Assert.That(await PrintAsync(), Does.Not.Contain("hunter2").And.Contain("target: tests"));
+        Assert.That(await PrintAsync("--show-values "), Does.Contain("hunter2"));
+    }
+
     [Test]
     public async Task Each_namespace_stores_its_own_manifests_without_the_data_of_secrets()
     {

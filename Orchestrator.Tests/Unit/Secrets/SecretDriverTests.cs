@@ -19,7 +19,7 @@ internal sealed class SecretDriverTests : RouteFixture
     {
         await SucceedAsync("secret create -l com.docker.stack.namespace=shop -d vault --driver-opt path=a shop_db");
         foreach (var command in (string[])["update --driver vault --driver-opt path=b", "rollback"])
-            Assert.That((await SucceedAsync($"secret {command} shop_db")).Error, Does.Contain("next deployment of stack shop"));
+            Assert.That((await SucceedAsync($"secret {command} shop_db")).Error, Does.Contain("deployments of stack shop keep"));
     }
 
     [Test]

@@ -54,7 +54,8 @@ public sealed class ManualChangeTests
         await DeployAsync(file);
         await _cluster.OkAsync($"service update -d {flags} shop_web");
         Assert.That(await DeployAsync(file), Does.Contain("Nothing was changed").And.Not.Contain("up to date"));
-        await DeployAsync(file, version: 2);
+        Assert.That(await DeployAsync(file, version: 2), Does.Not.Contain("require no login").And.Not.Contain("every client address"));
+        Assert.That((await _cluster.RunAsync("stack rollback --dry-run --to 1 shop")).Out, Does.Contain("web:1").And.Not.Contain(": - "));
         Assert.That((await _cluster.RunAsync("stack rollback -d --to 1 shop")).Error, Does.Contain("kept the access rules"));
         Assert.That(_cluster.Service("shop_web").Spec.Template.Container.Image, Is.EqualTo("web:1"));
         var output = await DeployAsync(file, version: 3);

@@ -58,6 +58,7 @@ public sealed class MergedFilesTests
     }
 
     [TestCase("networks: {n: {external: true, name: p}}", "networks: {n: {name: 'p', external: true}}")]
+    [TestCase("networks: {n: {external: true, name: n}}", "networks: {n: {external: true}}")]
     [TestCase("volumes: {v: }", "volumes: {v: {}}")]
     [TestCase("volumes: {v: {labels: [a=1]}}", "volumes: {v: {labels: {a: '1'}}}")]
     [TestCase("volumes: {v: {name: '${NAME}'}}", "volumes: {v: {name: a}}")]

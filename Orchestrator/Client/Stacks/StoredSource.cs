@@ -30,11 +30,15 @@ internal static partial class StoredSource
                    select entry with { Value = Rewrite(entry.Value, child, hides) },
             ],
             map.Location),
-        YamlText { IsNull: false } text when hides && Values().IsMatch(path)
+        YamlText { IsNull: false } text when hides && (Values().IsMatch(path) || IsPrivateToBuild(path, text))
             && !Reference().IsMatch(text.Written ?? "") => text with { Text = "<hidden>" },
         YamlText { Written: { } written } text => text with { Text = written },
         _ => value,
     };
+
+    /// <summary>A URL with a login, the options of a cache, or an inline Dockerfile. No spec shows them.</summary>
+    private static bool IsPrivateToBuild(string path, YamlText value) =>
+        path.StartsWith("services.*.build", StringComparison.Ordinal) && value.Text.AsSpan().ContainsAny("@=\n");
 
     /// <summary>Other tools' extensions have no effect, and hold the anchors of secrets and variables. A file without a
     /// secret's content is refused, whereas a placeholder would be deployed.</summary>

@@ -41,6 +41,10 @@ public static class DeployedVersions
         return VersionOutcome.Succeeded;
     }
 
+    /// <summary>Whether the revision has the service in a version that has not become ready.</summary>
+    public static bool IsUnproven(IEnumerable<StackRevision> history, StackRevision revision, ServiceSpec? spec) =>
+        spec is not null && OutcomeOf(history, revision, spec) is VersionOutcome.Unfinished or VersionOutcome.Failed;
+
     /// <summary>The specs that may have an unsuccessful <see cref="OutcomeOf"/>, which is slow for many services.
     /// </summary>
     public static IEnumerable<ServiceSpec> InDoubt(IEnumerable<StackRevision> history, StackRevision revision) =>

@@ -16,6 +16,9 @@ public sealed record OneShotVerdict(Service Service, OneShotAction Action, strin
 {
     /// <summary>For a skipped one-shot: the stack now has a version from before its last run.</summary>
     public bool AbandonsLastRun { get; init; }
+
+    /// <summary>For a rollback, whose services otherwise wait for no dependency.</summary>
+    public bool HoldsDependents { get; init; }
 }
 
 /// <summary>Decides whether a release runs a one-shot. This is the only place that does, for deployments, rollbacks,
@@ -120,11 +123,15 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
     private OneShotVerdict ForRollback(StackRevision target)
     {
         var targetTime = target.Deployment?.StartedAt ?? target.Meta.CreatedAt;
-        if (IsUnderWay() && (target.HasFailed || History!.UnderWay!.RequestedAt <= targetTime))
-            return Continue();
-        // Only "--to" selects a failed revision, and its services must not start without their migration.
-        if (target.HasFailed && !Started.Any(run => run.Outcome == JobOutcome.Complete && HasVersionOf(run)))
-            return Run($"the failed revision {target.Number} has not completed it");
+        // The target's services must not start without the migration for which they were still waiting.
+        var history = new StackRevisions(before, target.Stack).All;
+        var specs = OneShots.DependentsOf(after, oneShot).Select(service => DeployedVersions.SpecIn(target, service));
+        var isAwaited = target.HasFailed || (History?.Runs.Any(HasVersionOf) == true
+            && specs.Any(spec => DeployedVersions.IsUnproven(history, target, spec)));
+        if (IsUnderWay() && (isAwaited || History!.UnderWay!.RequestedAt <= targetTime))
+            return Continue() with { HoldsDependents = isAwaited };
+        if (isAwaited && !Started.Any(run => run.Outcome == JobOutcome.Complete && HasVersionOf(run)))
+            return Run($"revision {target.Number} has not completed it") with { HoldsDependents = true };
         if (LastRun is not { } last)
             return Skip("a rollback runs no one-shot");
         // Project files on the node stay as they are, so only the records show that a later release has changed them.

@@ -24,9 +24,8 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
     /// <remarks>Ignores services that run to completion, like jobs, because a rollback does not revert them.</remarks>
     public bool IsSafe(StackRevision revision) => revision.HasSucceeded && (revision.RollbackTo is not null
-        || !DeployedVersions.InDoubt(history, revision).Any(spec => !OneShots.RunsToCompletion(spec)
-            && DeployedVersions.OutcomeOf(history, revision, spec)
-                is VersionOutcome.Unfinished or VersionOutcome.Failed));
+        || !DeployedVersions.InDoubt(history, revision)
+            .Any(spec => !OneShots.RunsToCompletion(spec) && DeployedVersions.IsUnproven(history, revision, spec)));
 
     /// <summary>Whether a command such as <c>secret update</c> has only rotated a secret or config that a rollback
     /// would leave as it is. Returning to the revision before would change nothing, so the search skips it.</summary>

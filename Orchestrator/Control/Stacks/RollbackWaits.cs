@@ -2,7 +2,7 @@ using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>A rollback to a failed revision runs the one-shots that this revision has not completed. Their dependents
+/// <summary>A rollback runs the one-shots for which the services of its target were still waiting. These dependents
 /// must not start before those runs have completed, but a service's rollback waits for no dependency. They are
 /// therefore updated, as in a deployment. Pure.</summary>
 public static class RollbackWaits
@@ -12,10 +12,8 @@ public static class RollbackWaits
     public static List<Change> For(
         StateSnapshot before, StateSnapshot after, Release release, IEnumerable<OneShotVerdict> verdicts)
     {
-        var running = verdicts.Where(one => one.Action != OneShotAction.Skip).Select(one => one.Service.Id).ToList();
-        if (release.Target is not { HasFailed: true } || running.Count == 0)
-            return [];
-        return
+        var running = verdicts.Where(one => one.HoldsDependents).Select(one => one.Service.Id).ToList();
+        return running.Count == 0 ? [] :
         [
             .. from service in release.Services.Order(StringComparer.Ordinal).Select(after.ServiceNamed)
                where service is { UpdateStatus.State: UpdateState.RollbackStarted }

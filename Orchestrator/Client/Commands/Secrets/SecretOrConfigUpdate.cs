@@ -81,8 +81,8 @@ internal static class SecretOrConfigUpdate
         var name = cli.Arguments[0];
         var before = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
         if (before[0].Stack is { } stack)
-            cli.Error.WriteLine($"Warning: the next deployment of stack {stack} sets {name} from the stack's files "
-                + "again. Change it there too.");
+            cli.Error.WriteLine($"Warning: deployments of stack {stack} keep this content of {name} only until the "
+                + "stack's files change it. Change it there too.");
         if (cli.IsOn("--dry-run"))
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);

@@ -38,7 +38,8 @@ internal static class ComposeFiles
         var input = InputOf(cli, files, stack) with { Profiles = [.. cli.List(Profiles)], Builds = builds };
         var plan = Read(cli, () => StackPlanner.Plan(input), areManifests: false);
         hint.IsEnabled = plan.Semantics == Semantics.Unstated;
-        Warn(cli, hint.Take(plan.Warnings));
+        Warn(cli, hint.Take(plan.Warnings).Where(warning => // a promotion replaces the builds
+            !(cli.IsGiven(StackDeploy.ImagesFrom) && warning.Subject.EndsWith(".build", StringComparison.Ordinal))));
         return plan;
     }
 

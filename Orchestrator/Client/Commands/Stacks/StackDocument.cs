@@ -40,11 +40,7 @@ internal static class StackDocument
         Secrets = [.. plan.Secrets.Select(Of)],
         Configs = [.. plan.Configs.Select(Of)],
         ServiceNames = plan.ServiceNames,
-        BackupPolicies =
-        [
-            .. plan.Backups.Select(one =>
-                new DesiredBackupPolicyDto { Spec = one.Policy, Location = $"{one.Location}" }),
-        ],
+        BackupPolicies = [.. plan.Backups.Select(Of)],
         DisabledServices = [.. plan.DisabledServices],
         Source = plan.Source,
         Variables = plan.Variables,
@@ -74,6 +70,9 @@ internal static class StackDocument
 
     private static DesiredFileDto Of(PlannedFile file) =>
         new() { Name = file.Name, Spec = file.Request, Location = $"{file.Location}", Equivalent = file.Equivalent };
+
+    private static DesiredBackupPolicyDto Of(PlannedBackup one) =>
+        new() { Spec = one.Policy, Location = $"{one.Location}" };
 
     /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>
     private static async Task<string> CredentialsAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)

@@ -13,6 +13,9 @@ internal sealed class IncludedDefinitions(SourceFiles sources, bool areLiteral)
     /// <summary>Merging a definition with itself converts the short forms of its maps and lists.</summary>
     private static YamlValue Normalize(string section, YamlEntry entry)
     {
+        if (entry.Value is YamlMap body && body.Find("external") is YamlText { Text: "true" }
+            && body.Find("name") is null) // the key is the default name
+            entry = entry with { Value = body.With("name", new YamlText(entry.Key, IsQuoted: true, body.Location)) };
         var map = new YamlMap([entry], entry.KeyLocation);
         return new FullPaths("").Rewrite(FileMerge.Merge(map, map, section), section).Find(entry.Key)
             ?? new YamlMap([], entry.KeyLocation);

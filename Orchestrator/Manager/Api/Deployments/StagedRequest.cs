@@ -118,18 +118,12 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
             return new() { Skipped = true };
         }
         if (request.Action == DeploymentRoutes.CreateService && batch.Placement)
-        {
-            Require(DeploymentRoutes.Find(DeploymentRoutes.PlaceService));
-            call.Result.Placement = await DeploymentRoutes.PlaceAsync(call);
-        }
-        Require(Route);
+            call.Result.Placement = DeploymentRoutes.Find(DeploymentRoutes.PlaceService).DenialOf(caller) is { } hidden
+                ? throw hidden
+                : await DeploymentRoutes.PlaceAsync(call);
+        if (Route.DenialOf(caller) is { } denial)
+            throw denial;
         await Route.RunAsync(call);
         return call.Result;
-    }
-
-    private void Require(DeploymentRoute route)
-    {
-        if (route.DenialOf(caller) is { } denial)
-            throw denial;
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -65,7 +66,8 @@ internal sealed class ServiceOperations(ManagerContext manager)
                 : MigrationWarnings.Of(spec, before),
             .. StoredWarnings(stored.Id, stored.Spec),
         ];
-        return [.. SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before) ?? [], .. warnings];
+        var applied = options.IsDeployment ? ManualRules.AfterDeployment(stored, spec).Spec : spec;
+        return [.. SpecWarnings.Of(applied with { Name = stored.Spec.Name }, before) ?? [], .. warnings];
     }
 
     /// <param name="isSingle">"stack rm" removes services by full ID, which skips the check for dependents in the same

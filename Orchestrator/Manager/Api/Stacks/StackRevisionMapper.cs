@@ -37,7 +37,9 @@ internal static class StackRevisionMapper
     public static StackRollbackDto WithFields(StackRollbackDto plan, StateSnapshot state, StackRevision target)
     {
         var present = new StackObjects(state, target.Stack).RecordIn(new() { Stack = target.Stack });
-        var fields = Between(state, present, target, showsValues: false)
+        var resolver = new RollbackTarget(state, target); // a rollback keeps rotations and some settings
+        var services = target.Services.Select(service => service with { Spec = resolver.Resolve(service.Spec) });
+        var fields = Between(state, present, target with { Services = [.. services] }, showsValues: false)
             .ToDictionary(item => (item.Kind, item.Name), item => item.Fields);
         var changes = plan.Changes.Select(
             change => change with { Fields = fields.GetValueOrDefault((change.Kind, change.Name)) });

@@ -22,7 +22,7 @@ public sealed class DeploymentSimulationTests
 
     private static readonly string[] Effects =
     [
-        .. CommandEffects, "rollback --to runs: failed revision", "promotion runs: image",
+        .. CommandEffects, "rollback --to runs: unsuccessful revision", "promotion runs: image",
         "deployment keeps a manual rule", "rollback keeps a manual rule",
         "Succeeded", "Failed", "Superseded", "external Succeeded", "pruned", "waited for a migration", "rolled back",
         "route moved", "old port kept", "rule held", "reset", "restored to before the last run",

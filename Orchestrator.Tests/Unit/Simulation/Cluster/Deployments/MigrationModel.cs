@@ -134,7 +134,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         foreach (var site in SitesIn(after).Where(site => site.Revision != before.Service(site.Id)?.Revision))
             if (entry.Command is Command.RollBack && before.Service(site.Id) is null)
                 _rolledBack[site.Spec.Name] = Answer.Open; // it was created again, not updated
-            else if (entry.Command is Command.RollBack { Target.HasFailed: true } && _runs.Permit is not null)
+            else if (entry.Command is Command.RollBack { Target: var target } && MayLackRun(target) && _runs.Permit is not null)
                 _rolledBack[site.Spec.Name] = Answer.Open; // if the migration runs, it is updated as in a deployment
             else if (change.HasNewImage(site.Spec.Name))
                 _rolledBack[site.Spec.Name] = If(entry.Command is Command.RollBack);
@@ -209,10 +209,14 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         _isHeld = !mayBeLast ? Answer.Yes
             : isLast && isUnchanged && hasSameFiles && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
         // The target's own run may still be waiting, and then continues.
-        var mayRun = !target.HasSucceeded && ((keepsInputs && isUnfinished)
+        var mayRun = MayLackRun(target) && ((keepsInputs && isUnfinished)
             || !(target.HasFailed ? _runs.Recorded : _runs.All).Any(HasCompletedVersion));
-        // "Only a rollback --to a failed revision runs the one-shot, if that version has never completed."
-        var isDue = target.HasFailed && !_runs.All.Any(HasCompletedVersion) && !isUnfinished && !change.IsRace;
+        // "A rollback runs the one-shot only if that version has never completed, and the target has failed or has
+        // services that were still waiting for it."
+        var wasWaiting = target is { HasSucceeded: false, RollbackTo: null, IsExternal: false, Deployment.Services: var covered }
+            && covered.Contains(Migration) && SitesIn(change.After).Any(site => covered.Contains(site.Spec.Name))
+            && _runs.Recorded.Any(run => run.Permit.Inputs.IsSameVersion(restored));
+        var isDue = (target.HasFailed || wasWaiting) && !_runs.All.Any(HasCompletedVersion) && !isUnfinished && !change.IsRace;
         _runs.Permit = mayRun ? new(change.After.Index, restored, _files, "rollback to an unsuccessful revision") : null;
         if (mayRun)
             _isHeld = Answer.Open;
@@ -222,7 +226,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         {
             Require(change);
             _awaitedByDeployment.Add(NewestRevision(change.After).Number, (_runs.Permit!, true));
-            effects.Add("rollback --to runs: failed revision");
+            effects.Add("rollback --to runs: unsuccessful revision");
         }
         effects.Add(mayRun && !isDue ? OpenAnswer : DefiniteAnswer);
         if (!mayRun && !isLast)
@@ -231,6 +235,10 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
         bool HasCompletedVersion(MigrationRun run) => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored);
     }
+
+    /// <summary>A revision's success says nothing about a site that it has not covered.</summary>
+    private static bool MayLackRun(StackRevision target) => !target.HasSucceeded
+        || target.Services.Any(one => Sites.Contains(one.Spec.Name) && target.Deployment?.Services.Contains(one.Spec.Name) == false);
 
     private void NoteAutomaticRollbacks(StateSnapshot before, StateSnapshot after)
     {

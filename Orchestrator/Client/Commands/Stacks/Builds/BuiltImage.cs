@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks.Builds;
@@ -19,26 +20,18 @@ internal sealed record BuiltImage(
     {
         try
         {
-            using var json = JsonDocument.Parse(inspection);
-            var image = json.RootElement;
-            var digest = configDigest is null ? Text(image.GetProperty("Id")) : $"sha256:{configDigest}";
-            if (!ImageName.IsDigest(digest))
-                return null;
-            var volumes = image.GetProperty("Config").TryGetProperty("Volumes"u8, out var paths)
-                && paths.ValueKind == JsonValueKind.Object
-                    ? paths.EnumerateObject().Select(path => path.Name).Order(StringComparer.Ordinal).ToList()
-                    : [];
-            return new(
-                PushedReference.Mark(digest),
-                new(Text(image.GetProperty("Architecture")), Text(image.GetProperty("Os")),
-                    image.TryGetProperty("Variant", out var variant) ? Text(variant) : ""),
-                [.. image.GetProperty("RootFS").GetProperty("Layers"u8).EnumerateArray().Select(Text)], [.. volumes]);
+            var image = JsonNode.Parse(inspection)!;
+            var digest = configDigest is null ? $"{image["Id"]}" : $"sha256:{configDigest}";
+            var platform = new ImagePlatform($"{image["Architecture"]}", $"{image["Os"]}", $"{image["Variant"]}");
+            var volumes = (image["Config"]?[nameof(Volumes)] as JsonObject ?? []).Select(path => path.Key);
+            return ImageName.IsDigest(digest) && platform.Os != "" && image["RootFS"]?[nameof(Layers)] is JsonArray all
+                ? new(PushedReference.Mark(digest), platform, [.. all.Select(layer => $"{layer}")],
+                    [.. volumes.Order(StringComparer.Ordinal)])
+                : null;
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             return null;
         }
     }
-
-    private static string Text(JsonElement value) => value.GetString() ?? "";
 }
