@@ -25,7 +25,7 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
                 break;
             case Command.RollBack rollback:
                 _keepsAllServices = false;
-                CheckRollback(after, rollback);
+                CheckRollback(before, after, rollback);
                 break;
         }
         foreach (var service in _keepsAllServices ? new ViewChanges(before, after).Services.Deleted : [])
@@ -39,23 +39,28 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
     private static bool JoinsActiveDeployment(StateSnapshot before, StateSnapshot after) =>
         Newest(before) is { Deployment.IsActive: true } active && active.Number == Newest(after)!.Number;
 
-    private static void RequireVersions(StateSnapshot state, IEnumerable<ServiceSpec> specs)
+    /// <summary>A command does not write a service that has the requested version. A concurrent command that changes
+    /// this service therefore counts as the later one, and <see cref="OutcomeChecker"/> forbids a false success.</summary>
+    private void RequireVersions(StateSnapshot before, StateSnapshot after, IEnumerable<ServiceSpec> specs)
     {
         foreach (var spec in specs)
             SafetyViolation.Unless(
-                state.ServiceNamed(spec.Name) is { } stored
-                && Inputs.Of(stored.Spec).IsSameVersion(Inputs.Of(spec)),
+                after.ServiceNamed(spec.Name) is { } stored
+                && (Inputs.Of(stored.Spec).IsSameVersion(Inputs.Of(spec)) || WasChangedConcurrently(stored)),
                 Requested, () => $"{spec.Name} does not get {Inputs.Of(spec)}");
+
+        bool WasChangedConcurrently(Service service) =>
+            before.Revision(service.Id, service.Revision)?.Meta.Version > commands.Between(before, after)!.DecidedAt;
     }
 
     private void CheckDeployment(StateSnapshot before, StateSnapshot after, Command.Deploy deploy)
     {
         var covered = deploy.Specs.Where(spec => deploy.Covers(spec.Name)).ToList();
-        RequireVersions(after, covered.Select(spec => With(spec, one => one with { Image = ImageFor(spec) })));
+        RequireVersions(before, after, covered.Select(spec => With(spec, one => one with { Image = ImageFor(spec) })));
         if (deploy.Source is { } source)
             CheckPromotion(source, deploy, covered);
         var awaited = Newest(after)!.Deployment!.Services;
-        var isUpToDate = ReferenceEquals(Newest(before), Newest(after)) // it only renews the record of a build
+        var isUpToDate = Newest(before)?.Meta.Version == Newest(after)!.Meta.Version // it only renews the record of a build
             && Newest(after)!.Deployment!.State == DeploymentState.Succeeded
             && !new ViewChanges(before, after).Services.Written.Any();
         foreach (var spec in isUpToDate ? [] : covered)
@@ -96,9 +101,9 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
             effects.Add("promotion of single services");
     }
 
-    private void CheckRollback(StateSnapshot after, Command.RollBack rollback)
+    private void CheckRollback(StateSnapshot before, StateSnapshot after, Command.RollBack rollback)
     {
-        RequireVersions(after, rollback.Target.Services.Select(service => service.Spec));
+        RequireVersions(before, after, rollback.Target.Services.Select(service => service.Spec));
         if (rollback.NamesTarget)
             effects.Add($"rollback --to: {(rollback.Target.HasSucceeded ? "successful" : "unsuccessful")} revision");
     }
