@@ -68,6 +68,19 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
+    public async Task A_deployment_is_planned_again_if_a_service_that_it_keeps_is_pruned_meanwhile()
+    {
+        await DeployAsync("web: {image: 'web:1'}, cache: {image: cache}");
+        Run(10);
+        await DeployAsync("web: {image: 'web:2'}");
+        var incoming = new StackRevision { Stack = "shop", Deployment = new() { Services = ["shop_web", "shop_cache"] } };
+        var planned = new Transaction { Changes = DeploymentLifecycle.Start(new(State, Plane.Now, Plane.Ids), incoming).Changes };
+        Assert.That(StateStore.After(Plane.State, planned, out _), Is.Not.Null);
+        Plane.Apply([Change.Delete(State.ServiceNamed("shop_cache")!)]);
+        Assert.That(StateStore.After(Plane.State, planned, out _), Is.Null);
+    }
+
+    [Test]
     public async Task A_superseded_deployment_prunes_nothing()
     {
         await DeployAsync("web: {image: 'web:1'}, cache: {image: cache}");

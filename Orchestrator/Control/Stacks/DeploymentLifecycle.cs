@@ -52,7 +52,10 @@ public static class DeploymentLifecycle
             if (added.Deployment!.Services.IsEmpty) // no service to wait for
                 added = ApplyStatus(added, RolloutStatus.Ready);
             var kept = earlier.Select(old => ConflictsWith(old, incoming) ? Superseded(old, added.Number) : old);
-            ImmutableArray<Change> writes = [.. history.ChangesToStore([.. kept, added])];
+            // The leader may meanwhile prune an object that this deployment keeps without writing it.
+            var pruned = history.Active.SelectMany(old => Pruning.PendingRemovals(context.State, old));
+            ImmutableArray<Change> writes =
+                [.. pruned.Select(Change.Precondition), .. history.ChangesToStore([.. kept, added])];
             // A concurrent redeployment may make the newest revision active again, which must then be superseded.
             if (history.Newest is { } last && !writes.Any(change => change.Key == last.Key))
                 writes = writes.Add(Change.Precondition(last));

@@ -113,7 +113,7 @@ public static class Pruning
         });
     }
 
-    private static IEnumerable<IStoreObject> PendingRemovals(StateSnapshot state, StackRevision revision) =>
+    public static IEnumerable<IStoreObject> PendingRemovals(StateSnapshot state, StackRevision revision) =>
         revision.Deployment!.Removals.Select(removal => StoredKinds.Of(removal.Table).Find(state, removal.Key))
             .OfType<IStoreObject>();
 

@@ -208,8 +208,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var hasSameFiles = _runs.All.All(run => run.Permit.Files == _files); // the target's files are not in its specs
         _isHeld = !mayBeLast ? Answer.Yes
             : isLast && isUnchanged && hasSameFiles && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
-        // The target's own run may still be waiting, and then continues.
-        var mayRun = MayLackRun(target) && ((keepsInputs && isUnfinished)
+        // The target's own run may still be waiting, and then continues. The manager may not have seen it complete.
+        var mayRun = MayLackRun(target) && ((keepsInputs && isUnfinished) || (change.IsRace && isLast)
             || !(target.HasFailed ? _runs.Recorded : _runs.All).Any(HasCompletedVersion));
         // "A rollback runs the one-shot only if that version has never completed, and the target has failed or has
         // services that were still waiting for it."
