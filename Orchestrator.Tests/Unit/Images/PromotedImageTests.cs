@@ -55,6 +55,16 @@ public sealed class PromotedImageTests
     }
 
     [Test]
+    public async Task The_same_content_under_another_name_replaces_no_task()
+    {
+        await DeployAsync(Promote);
+        await _rig.Host.CreateNamespaceAsync("review");
+        await StageAsync(1, "review");
+        await DeployAsync("stack deploy -d --images-from review/trial -c - shop");
+        Assert.That(State.ServiceNamed("shop_web")!.Revision, Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task The_namespace_gets_no_other_version()
     {
         await DeployAsync(Promote);
@@ -133,11 +143,11 @@ public sealed class PromotedImageTests
             revision with { Deployment = revision.Deployment! with { State = DeploymentState.Succeeded, WasReady = true } }));
     }
 
-    private async Task StageAsync(byte version)
+    private async Task StageAsync(byte version, string ns = "staging")
     {
         foreach (var name in (string[])["web", "worker"])
         {
-            Assert.That(ImageName.TryParse(Staged(name, version), out var image));
+            Assert.That(ImageName.TryParse(NameOf(name), out var image));
             var request = ImageCatalog.ImportRequest(State, image!, version, TagOrigins.Build);
             var (key, value) = new PushedImage(request.Image, version, 1, new() { Os = "linux", Architecture = "amd64" })
             {
@@ -148,9 +158,11 @@ public sealed class PromotedImageTests
                 node with { Description = node.Description with { EngineLabels = node.Description.EngineLabels.Add(key, value) } }));
         }
         await _rig.OkAsync(
-            "-n staging stack deploy -d -c - trial",
-            DeploymentRig.Compose($"web: image: '{Staged("web", version)}'", $"worker: image: '{Staged("worker", version)}'"));
-        foreach (var service in _rig.Host.State.In("staging").Services.Values)
+            $"-n {ns} stack deploy -d -c - trial",
+            DeploymentRig.Compose($"web: image: '{NameOf("web")}'", $"worker: image: '{NameOf("worker")}'"));
+        foreach (var service in _rig.Host.State.In(ns).Services.Values)
             await _rig.Host.ApplyAsync(Change.Update(service with { UpdateStatus = null }));
+
+        string NameOf(string service) => Staged(service, version).Replace("staging", ns, StringComparison.Ordinal);
     }
 }

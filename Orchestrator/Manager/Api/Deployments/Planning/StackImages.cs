@@ -86,7 +86,8 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
                 if (Document.ResolveImages != Never && ImageLookups.RunsContainers(changes.State))
                     changes.Warnings.Add($"{problem}, so the two may run different versions of the image");
             }
-            use.IsNew = true;
+            image = StoredNameOf(use, DeployedImages.DigestOf(image)) ?? image;
+            (use.IsNew, use.Found) = (true, use.Found with { Image = image });
             changes.Manager.PromotedImages!.Add(image);
             // Later deployments keep it as they keep a build. Any other tag means its push or its registry again.
             if (ImageName.IsImmutable(image) && (IsBuildable(use) || ImageTag.IsBuild(changes.State, image)
@@ -103,15 +104,16 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
         var image = isPinned ? use.Tag : $"{PrivateImages.NameOf(changes.Name, use.Tag)}@{built.Digest}";
         if (!isPinned && !PushedReference.TryParse(image, out _))
             throw ApiException.Bad($"BuiltImages: {use.Tag} needs the digest of a pushed image");
-        // A service keeps the same content under its earlier name, so that its tasks stay.
-        if (PushedReference.TryParse(use.Stored, out var stored) && stored.Digest == built.Digest
-            && ImageCatalog.Resolve(changes.State, stored) is not null)
-            image = use.Stored!;
+        image = StoredNameOf(use, built.Digest) ?? image;
         (use.IsNew, changes.BuiltImages[image]) = (true, built.Volumes);
         return built.Platform is { } platform
             ? ResolvedImage.Of(image, new ImagePlatform(platform.Architecture ?? "", platform.Os ?? "", ""))
             : new(image, []);
     }
+
+    /// <summary>A service keeps the same content under its earlier name, so that its tasks stay.</summary>
+    private string? StoredNameOf(Use use, string digest) => PushedReference.TryParse(use.Stored, out var stored)
+        && stored.Digest == digest && ImageCatalog.Resolve(changes.State, stored) is not null ? use.Stored : null;
 
     /// <returns>null leaves the image as the document has it</returns>
     private async Task<ResolvedImage?> LookUpAsync(Use use, CancellationToken ct)
