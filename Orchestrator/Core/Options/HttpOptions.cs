@@ -18,7 +18,7 @@ public static class HttpOptions
     };
 
     public static readonly ServiceOption<TimeSpan> Timeout = new(
-        "swarmnet.http.timeout", Duration("a duration up to 24h,", time => time.TotalHours is >= 0 and <= 24), "1m")
+        "swarmnet.http.timeout", Duration("a duration up to 24h,", time => time.TotalHours is >= 0 and <= 24), "0s")
     {
         Flag = "--http-timeout",
         Help = "Time for a task to send its response headers, for each attempt; 0 disables the limit",

@@ -166,9 +166,29 @@ internal sealed class TrafficPolicyTests
         await task.ReceivedAsync(2);
         Assert.That(await rig.SendAsync(), Is.EqualTo("503 too many concurrent requests"));
         rig.Time.Advance(Timeout);
-        Assert.That(await waiting, Is.All.EqualTo("504 the task did not respond in time"));
+        Assert.That(await waiting, Is.All.EqualTo("504 the task did not respond within --http-timeout"));
         task.Respond = null;
         Assert.That(await rig.SendAsync(), Is.EqualTo("200 shop.1"));
+    }
+
+    [Test]
+    public async Task Without_a_stated_timeout_a_slow_response_is_awaited_and_computed_once()
+    {
+        await using var rig = await StartAsync();
+        var report = new TaskCompletionSource();
+        var task = await rig.TaskAsync("a", async http =>
+        {
+            await report.Task;
+            await http.Response.WriteAsync("done");
+        });
+        rig.Apply(new LabelledSites().Add("shop", Host, [task.Spec, task.Spec with { Id = new("b") }]).Config);
+        var waiting = rig.SendAsync();
+        await task.ReceivedAsync(1);
+
+        rig.Time.Advance(TimeSpan.FromDays(2));
+        report.SetResult();
+
+        Assert.That((await waiting, task.Requests.Count), Is.EqualTo(("200 done", 1)));
     }
 
     [TestCase(0, 0, 0)]

@@ -22,7 +22,7 @@ internal sealed record LocalReply(int Status, string Text)
     public static readonly LocalReply NoTask = new(503, "no task is ready");
     public static readonly LocalReply AuthUnavailable = new(503, "the authentication service is unavailable");
     public static readonly LocalReply Maintenance = new(503, "the site is in maintenance");
-    public static readonly LocalReply Timeout = new(504, "the task did not respond in time");
+    public static readonly LocalReply Timeout = new(504, "the task did not respond within --http-timeout");
 
     public static readonly LocalReply HandshakeFailed = new(
         502, "the TLS handshake with the task failed: if it serves plain HTTP, remove --domain-backend-tls");
