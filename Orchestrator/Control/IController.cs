@@ -61,4 +61,6 @@ public sealed record Decision(ImmutableArray<Change> Changes, DateTimeOffset? Re
 public sealed record ReconcileContext(StateSnapshot State, DateTimeOffset Now, IdSource Ids)
 {
     public UsageSnapshot Usage { get; init; } = UsageSnapshot.Empty;
+
+    public NodeReports Reports { get; init; } = NodeReports.Assumed;
 }

@@ -31,6 +31,8 @@ internal sealed class ControlPlane(int seed = 1)
 
     public UsageSnapshot Usage { get; set; } = UsageSnapshot.Empty;
 
+    public NodeReports Reports { get; set; } = NodeReports.Assumed;
+
     public Random Random => random;
 
     public IdSource Ids => new(random.NextBytes);
@@ -166,7 +168,7 @@ internal sealed class ControlPlane(int seed = 1)
     {
         for (var round = 0; round < 200; round++)
         {
-            var context = new ReconcileContext(State, Now, Ids) { Usage = Usage };
+            var context = new ReconcileContext(State, Now, Ids) { Usage = Usage, Reports = Reports };
             DateTimeOffset? wakeAt = null;
             var decided = false;
             foreach (var key in State.ServicesWithHistory)

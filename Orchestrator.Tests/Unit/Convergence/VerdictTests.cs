@@ -59,6 +59,14 @@ public sealed class VerdictTests
         ExpectAsync($"{Create} {flags}", exitCode, from, to, text);
 
     [Test]
+    public async Task A_timeout_after_a_crash_states_the_cause_once()
+    {
+        const string Stack = "services: {web: {image: 'crash:1', deploy: {restart_policy: {delay: 1m}}}}";
+        var output = (await RunAsync($"{Deploy} --timeout 10s", Stack, exitCode: 6)).Error;
+        Assert.That(Regex.Count(output[output.IndexOf("Error: stack shop has not converged", StringComparison.Ordinal)..], "non-zero exit"), Is.EqualTo(1), output);
+    }
+
+    [Test]
     public async Task A_failed_migration_is_one_error_with_its_cause_once_and_one_command([Values] bool isFirst)
     {
         const string Stack = """

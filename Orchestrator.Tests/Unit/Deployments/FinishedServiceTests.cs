@@ -180,6 +180,20 @@ public sealed class FinishedServiceTests
         Assert.That(_rig.Site, Is.Empty);
     }
 
+    [Test]
+    public async Task A_rollback_restores_a_removed_service_only_if_it_had_not_finished(
+        [Values] bool isServer, [Values("x-swarmnet-semantics: compose", "")] string semantics, [Values] bool updatesSite)
+    {
+        if (isServer)
+            _rig.Slow.Add("1");
+        await _rig.DeployAsync($"{semantics}\nservices: {{migrate: {{image: 'app:1'}}, web: {{image: 'app:1'}} }}");
+        // With an update, the leader prunes the service later.
+        await _rig.DeployAsync($"{semantics}\nservices: {{web: {{image: 'app:{(updatesSite ? 2 : 1)}'}} }}");
+        var output = await _rig.SucceedAsync(RollBack);
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo((isServer ? "1 1" : "1", "1")));
+        Assert.That(output.Contains("shop_migrate is not started again", StringComparison.Ordinal), Is.EqualTo(!isServer), output);
+    }
+
     private Task<string> DeployAsync(int version, string keys = "") =>
         _rig.DeployAsync($"x-swarmnet-semantics: compose\nservices: {{migrate: {{image: 'app:{version}', {keys} }} }}");
 }

@@ -228,6 +228,19 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_rotation_repeats_a_failed_run_that_is_newer_than_the_rollback_of_its_dependent()
+    {
+        await DeployAsync(1);
+        await _rig.SucceedAsync("service update -d --env-add B=1 shop_web");
+        await _rig.SucceedAsync("service rollback -d shop_web");
+        _rig.Failing.Add("1");
+        await _rig.SucceedAsync("service run -d shop_migrate");
+        _rig.Failing.Clear();
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That(_rig.Runs, Is.EqualTo("1 1 1"));
+    }
+
+    [Test]
     public async Task A_rotation_does_not_repeat_a_run_whose_dependent_with_another_image_was_rolled_back()
     {
         await DeployAsync(1);

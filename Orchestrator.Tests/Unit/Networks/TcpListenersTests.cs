@@ -25,7 +25,7 @@ internal sealed class TcpListenersTests
         socket.Listen();
 
         Assert.That(TcpListeners.In(""), Does.Contain(bound));
-        Assert.That(ListeningPorts.AreListening(Environment.ProcessId, [(uint)bound.Port], matchAny: false), Is.EqualTo(counts));
+        Assert.That(ListeningPorts.Satisfy(Environment.ProcessId, ports => ports.Contains((uint)bound.Port)), Is.EqualTo(counts));
     }
 
     [Test]
@@ -44,5 +44,5 @@ internal sealed class TcpListenersTests
     }
 
     [Test]
-    public void A_process_that_is_gone_listens_on_nothing() => Assert.That(ListeningPorts.AreListening(int.MaxValue, [80], matchAny: true), Is.False);
+    public void A_process_that_is_gone_listens_on_nothing() => Assert.That(ListeningPorts.Satisfy(int.MaxValue, ports => ports.Count > 0), Is.False);
 }

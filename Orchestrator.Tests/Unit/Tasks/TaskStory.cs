@@ -28,6 +28,9 @@ internal sealed class TaskStory
     /// <summary>The container accepts connections on its ports.</summary>
     public bool Listens { get; set; } = true;
 
+    /// <summary>Port checks see <see cref="OpenPorts"/> instead of <see cref="Listens"/>.</summary>
+    public bool ChecksOpenPorts { get; init; }
+
     /// <summary>What a port scan finds.</summary>
     public ImmutableArray<uint> OpenPorts { get; set; } = [];
 
@@ -149,7 +152,7 @@ internal sealed class TaskStory
         Apply(TaskProgress.ApplySuccess(View, call, call switch
         {
             ScanPorts => Container! with { Listening = OpenPorts },
-            Step.Probe => Listens ? Container : null,
+            Step.Probe probe => (ChecksOpenPorts ? probe.IsPassedBy(OpenPorts) : Listens) ? Container : null,
             Step.Drain drain => IsUnserved || (IsInUse && !drain.OnlyUnread) ? Container : null,
             _ => Container,
         }));

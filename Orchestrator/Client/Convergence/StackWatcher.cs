@@ -45,7 +45,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
                 return ExitCode.Ok;
             return OnlyMonitorPeriodRemains
                 ? ConvergenceWatcher.EndDuringMonitorPeriod(cli, "stack", stack)
-                : throw TimedOut(timeout ?? TimeSpan.Zero);
+                : throw TimedOut(timeout ?? TimeSpan.Zero, failures);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -154,7 +154,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         }
     }
 
-    private CliException TimedOut(TimeSpan timeout)
+    private CliException TimedOut(TimeSpan timeout, FailureReporter failures)
     {
         var time = DurationSyntax.Format(timeout);
         var waiting = _last.Where(service => !service.IsConverged).ToList();
@@ -167,7 +167,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
                 details.AddRange(reasons.Split('\n').Select(reason => $"  {reason}"));
         }
         if (_leaderStatus?.Message is { } message)
-            details.Add(SanitizedText.Of(message));
+            details.Add(failures.WithoutReported(SanitizedText.Of(message)));
         return new CliException(
             ExitCode.NotConverged, $"stack {stack} has not converged within {time}{count}", string.Join('\n', details),
             $"The deployment continues in the background. See: swarmnet stack ps {stack}");

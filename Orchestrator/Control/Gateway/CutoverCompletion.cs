@@ -41,7 +41,9 @@ internal static class CutoverCompletion
         var deadline = rollout.UpToDateTasks.Max(task => task.RunningSince ?? task.Meta.CreatedAt)
             + ServiceOptions.UpdateDeadline.Of(rollout.Service.Spec);
         var reason = $"its tasks do not listen on their port, so it has not taken over {route}";
-        return deadline > now ? new(RolloutStage.Pending, reason, deadline) : new(RolloutStage.Failed, reason);
+        return deadline > now
+            ? new(RolloutStage.Pending, reason, deadline)
+            : rollout.AwaitedReport(_ => deadline) ?? new(RolloutStage.Failed, reason);
     }
 
     /// <summary>Whether the old service still gets the requests of a pending route: through a former route, or through

@@ -42,13 +42,13 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
     /// <summary>The task is neither ready nor suspended, and has no restarts left or is past the deadline.</summary>
     public bool IsExhausted(ServiceTask task, DateTimeOffset firstFailure) =>
         task is { Status.IsServing: false, Suspension: null } && (Restarts.IsFinal(plan.State, task)
-            || plan.IsDue(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
+            || plan.IsObserved(task, firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
 
     private bool IsUpdated(ServiceTask task) => task.Revision == service.TemplateRevision;
 
     private bool IsStable(ServiceTask task)
     {
         var since = task.Status.Restarts > 0 ? task.Meta.UpdatedAt : task.RunningSince ?? task.Meta.UpdatedAt;
-        return task.Status.IsServing && plan.IsDue(since + minReadyTime);
+        return task.Status.IsServing && plan.IsObserved(task, since + minReadyTime);
     }
 }

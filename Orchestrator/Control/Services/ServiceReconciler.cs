@@ -72,8 +72,9 @@ public static class ServiceReconciler
     /// <summary>A release that has not seen the new task would not wait for it. A new version of the service makes
     /// that release conflict, and decide again.</summary>
     private static bool CreatesTaskOfOneShot(StateSnapshot state, Service service, Decision decision) =>
-        service.OneShot is not null && decision.Changes.Any(
-            change => change.Value is ServiceTask task && state.Task(task.Id) is null);
+        decision.Changes.Any(change => change.Value is ServiceTask task && state.Task(task.Id) is null)
+        && (service.OneShot is not null
+            || (StackObjects.StackOf(service) is not null && OneShots.RunsOnce(state, service)));
 
     /// <summary>The order matters: each step sees the changes of the earlier ones.</summary>
     private static void ReconcileTasks(TaskPlan plan, Service service, UpdateProgress progress)

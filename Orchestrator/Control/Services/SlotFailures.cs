@@ -77,9 +77,10 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
         var timeout = ServiceOptions.UpdateDeadline.Of(service.Spec);
         // In Docker's state Ready, a task is set up but not started. It fails only if its predecessor does not stop.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return StoppingBySlot.TryGetValue(task.SlotKey, out var old) && plan.IsDue(GracePeriodEndOf(old) + timeout);
+            return StoppingBySlot.TryGetValue(task.SlotKey, out var old)
+                && plan.IsObserved(old, GracePeriodEndOf(old) + timeout);
         var (waitStart, updateStart) = (WaitStartOf(task), update.StartedAt!.Value);
-        return plan.IsDue((waitStart > updateStart ? waitStart : updateStart) + timeout);
+        return plan.IsObserved(task, (waitStart > updateStart ? waitStart : updateStart) + timeout);
     }
 
     /// <summary>Since when the task has been expected to serve. A restart delay does not count.</summary>

@@ -152,7 +152,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
         if (restart is not null)
-            restart = InheritFromReplaced(restart);
+            restart = InheritFromReplaced(restart, revision);
         var task = new ServiceTask
         {
             Id = new TaskId(context.Ids.Next()),
@@ -184,6 +184,18 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return time <= Now;
     }
 
+    /// <summary>Whether the time has come, and the task's node has reported everything that happened before it. If
+    /// not, requests a reconciliation.</summary>
+    public bool IsObserved(ServiceTask task, DateTimeOffset time)
+    {
+        if (!IsDue(time))
+            return false;
+        if (context.Reports.Cover(State, task, time))
+            return true;
+        RequeueAt(NodeReports.NextCheck(Now, time));
+        return false;
+    }
+
     public Decision ToDecision()
     {
         var before = context.State.TasksOf(service);
@@ -202,10 +214,11 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return new Decision(changes.ToImmutable(), _requeueAt);
     }
 
-    private RestartRecord InheritFromReplaced(RestartRecord restart)
+    private RestartRecord InheritFromReplaced(RestartRecord restart, ulong revision)
     {
         if (State.Task(restart.Replaces) is not { } replaced)
             return restart;
+        restart = restart with { PredecessorPorts = PredecessorPorts.ToInherit(State, replaced, revision) };
         // The slot must wait for the lower ones if it has never started, or if a scale-down has removed it.
         if (IsOrdered)
             restart = restart with

@@ -29,12 +29,18 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
         var lastStart = plan.Active.Where(Update.IsCreatedSinceStart).Max(task => task.RunningSince);
         if (lastStart is not null && !plan.IsDue(lastStart.Value + Update.MonitorPeriod))
             return null;
+        // Counting visits every task, so that all missing confirmations are requested together.
+        if (plan.Active.Where(Update.IsCreatedSinceStart).Count(MayHaveCrashed) > 0)
+            return null;
         return Update.SetStatus(WithFinalMessage(status, failed, isUnverified) with
         {
             State = status.State == UpdateState.Updating ? UpdateState.Completed : UpdateState.RollbackCompleted,
             CompletedAt = plan.Now,
         });
     }
+
+    private bool MayHaveCrashed(ServiceTask task) => task is { Status.IsServing: true, RunningSince: { } start }
+        && !plan.IsObserved(task, start + Update.MonitorPeriod);
 
     /// <summary>Once a canary exists, the analysis decides whether the update is promoted or rolled back.</summary>
     private bool AwaitsCanaryAnalysis => CanaryAnalysis.Applies(service) && Update.UpdatedSlots().Count > 0;

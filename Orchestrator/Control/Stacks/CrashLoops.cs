@@ -83,10 +83,14 @@ internal sealed class CrashLoops(
         .All(other => ReadyAt(other, crashing.Service.Spec) is not { } readyAt || readyAt <= time);
 
     /// <summary>Kubernetes workloads and containers that restart in place fail only at the progress deadline.</summary>
-    private RolloutStatus StatusByDeadline(ServiceTask task, DateTimeOffset deadline, string reason) =>
-        deadline <= context.Now && !task.Status.IsServing
+    private RolloutStatus StatusByDeadline(ServiceTask task, DateTimeOffset deadline, string reason)
+    {
+        if (deadline > context.Now || task.Status.IsServing)
+            return new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
+        return context.Reports.Cover(context.State, task, deadline)
             ? new(RolloutStage.Failed, reason)
-            : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
+            : new(RolloutStage.Pending, reason, NodeReports.NextCheck(context.Now, deadline));
+    }
 
     private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
 

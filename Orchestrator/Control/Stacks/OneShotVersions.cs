@@ -49,10 +49,12 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
             return new OneShotInputs(before, held, projectFiles: []).VersionChangeSince(newest) is not null;
         // The rollback of a single service, by a user or after a failure, leaves no mark on the one-shot.
         var dependents = OneShots.DependentsOf(before, oneShot).ToList();
-        return dependents.Count > 0 && dependents.TrueForAll(IsRolledBack) && dependents.TrueForAll(HasLeft);
-
-        bool HasLeft(Service dependent) =>
-            newest.Outcome == JobOutcome.Failed || HasLeftImageOf(newest, dependent) || Predates(newest, dependent);
+        if (dependents.Count == 0 || !dependents.TrueForAll(IsRolledBack))
+            return false;
+        // A rollback that is older than a failed run is no response to it.
+        return newest.Outcome == JobOutcome.Failed
+            ? dependents.Exists(dependent => dependent.UpdateStatus!.StartedAt > newest.RequestedAt)
+            : dependents.TrueForAll(dependent => HasLeftImageOf(newest, dependent) || Predates(newest, dependent));
     }
 
     private bool HasDeployedBuild(StackRevision revision) => revision.HasSucceeded

@@ -127,7 +127,8 @@ public static class Pruning
     }
 
     private static IEnumerable<Change> Remove(ReconcileContext context, List<Service> services) =>
-        services.SelectMany(service => RemovalOrder.RemovalChanges(context.State, service, context.Now));
+        services.SelectMany(service => RemovalOrder.RemovalChanges(context.State, service, context.Now))
+            .Concat(FinishedServices.MarkInHistory(context.State, services));
 
     private static IEnumerable<Change> Remove(ReconcileContext context, IStoreObject value)
     {

@@ -53,7 +53,8 @@ public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateT
 
 /// <summary>Decides whether a service's current version is ready, like <c>kubectl rollout status</c>. Pure.</summary>
 /// <remarks>A task is ready once it has served for <see cref="RequiredUptime"/>. After a crash, it must instead outlast
-/// its crashed predecessors. A migration, which is a service whose completion others await, must complete.</remarks>
+/// its crashed predecessors. Its node must confirm that time (<see cref="NodeReports"/>). A migration, which is a
+/// service whose completion others await, must complete.</remarks>
 /// <param name="since">the start of the deployment or change; a single crash before that time is ignored</param>
 internal sealed class ServiceRollout(ReconcileContext context, Service service, DateTimeOffset since)
 {
@@ -167,12 +168,11 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             return new(RolloutStage.Pending, AwaitedJobReason ?? "");
         if (!HasAllTasks())
             return RolloutStatus.Pending;
-        var stableAt = LatestOfServing(
-            task => HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + RequiredUptime(task));
-        var stableWithoutStatedPeriodAt = LatestOfServing(
-            task => HasCrashed(task) ? RecoveredAt(task, Defaults.UpdateMonitor) : task.RunningSince + StableTime);
-        if (stableAt > context.Now && (PrecedesRemoval || stableWithoutStatedPeriodAt > context.Now))
+        var stableAt = LatestOfServing(StableAt);
+        if (stableAt > context.Now && (PrecedesRemoval || LatestOfServing(StableWithoutStatedPeriodAt) > context.Now))
             return Unproven(RolloutDetail.Verifying, "waiting to confirm that the tasks are stable");
+        if (AwaitedReport(stableAt > context.Now ? StableWithoutStatedPeriodAt : StableAt) is { } awaited)
+            return awaited;
         if (failed.Count > 0)
             return new(RolloutStage.Failed, $"{failed.Count} of {UpToDateTasks.Count} tasks failed and will not be "
                 + "restarted: the restart policy allows no more attempts");
@@ -182,6 +182,28 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
         RolloutStatus Unproven(RolloutDetail detail, string reason) =>
             new(RolloutStage.Pending, reason, stableAt) { Detail = detail };
+    }
+
+    private DateTimeOffset? StableAt(ServiceTask task) =>
+        HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + RequiredUptime(task);
+
+    private DateTimeOffset? StableWithoutStatedPeriodAt(ServiceTask task) =>
+        HasCrashed(task) ? RecoveredAt(task, Defaults.UpdateMonitor) : task.RunningSince + StableTime;
+
+    /// <returns>null if the node of each serving task has confirmed that the task has lasted until its time</returns>
+    internal RolloutStatus? AwaitedReport(Func<ServiceTask, DateTimeOffset?> timeOf)
+    {
+        var unconfirmed = UpToDateTasks.FindAll(
+            task => task.Status.IsServing && !context.Reports.Cover(_state, task, TimeOf(task)));
+        if (unconfirmed is not [var first, ..])
+            return null;
+        var reason = $"waiting for node {_state.Node(first.NodeId)!.Description.Hostname} to report on its tasks";
+        return new(RolloutStage.Pending, reason, NodeReports.NextCheck(context.Now, unconfirmed.Max(TimeOf)))
+        {
+            Detail = RolloutDetail.Verifying,
+        };
+
+        DateTimeOffset TimeOf(ServiceTask task) => timeOf(task) ?? DateTimeOffset.MinValue;
     }
 
     private DateTimeOffset? LatestOfServing(Func<ServiceTask, DateTimeOffset?> timeOf) =>

@@ -522,6 +522,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         Stats = manager.Output,
         Streams = manager.Streams,
         Usage = manager.Usage,
+        Leader = manager.Leader,
         ProbeDataPaths = new DataPathProbe(_context.Time).RunAsync,
     };
 

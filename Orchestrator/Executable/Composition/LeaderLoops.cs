@@ -126,7 +126,7 @@ internal sealed class LeaderLoops
             var random = new Random(RandomNumberGenerator.GetInt32(int.MaxValue));
             var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble)
             {
-                Usage = () => Dispatcher.Usage,
+                Usage = () => Dispatcher.Usage, Reports = () => Dispatcher.Confirmations.Current,
             };
             var loop = new ControllerLoop(controller, context, _context.Logging.For("Orchestration.ControllerLoop"));
             if (controller is AutoscaleController)

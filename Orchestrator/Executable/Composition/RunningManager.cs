@@ -36,6 +36,7 @@ internal sealed class RunningManager : IAsyncDisposable
         Streams = new StreamBroker(_dialBacks.SendAsync, context.Time, context.Ids);
         _usageRelay = new UsageRelay(identity, context.Time, () => Replica.LeaderAddress);
         Usage = new UsageSource(() => Replica.Dispatcher, _usageRelay);
+        Leader = new LeaderViewSource(identity, context.Time, () => Replica.Dispatcher, () => Replica.LeaderAddress);
         Output = new TaskOutput(new TaskStreams(Streams, context.Time));
     }
 
@@ -47,6 +48,8 @@ internal sealed class RunningManager : IAsyncDisposable
     public StreamBroker Streams { get; }
 
     public UsageSource Usage { get; }
+
+    public LeaderViewSource Leader { get; }
 
     /// <summary>The bound endpoint, with the actual port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
@@ -127,6 +130,7 @@ internal sealed class RunningManager : IAsyncDisposable
         await _server.DisposeAsync();
         _dialBacks.Dispose();
         _usageRelay.Dispose();
+        Leader.Dispose();
         if (_replica is not null)
             await _replica.DisposeAsync();
     }

@@ -99,6 +99,8 @@ public sealed class ApiContext : IDisposable
         if (Manager?.For(http) is not { } manager)
             return null;
         manager.RequireNamespace();
+        if (http.Features.Get<AdoptedView>() is { } view)
+            manager = manager with { Time = view.Time, Reports = view.Reports };
         return manager with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
     }
 

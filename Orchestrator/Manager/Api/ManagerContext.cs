@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
+using Orchestrator.Control;
 using Orchestrator.Control.Usage.History;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Plugins;
 using Orchestrator.Manager.Api.Audit;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.TaskAccess;
@@ -11,6 +13,7 @@ using Orchestrator.Manager.Api.Usage;
 using Orchestrator.Manager.Api.Volumes.Paths;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
+using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Manager.Api;
 
@@ -32,9 +35,12 @@ public sealed record ManagerContext(
     /// <summary>This manager's time series of resource usage; null where none are kept.</summary>
     public IUsageTimelines? History { get; init; }
 
+    /// <summary>Null where no node has a session.</summary>
+    public ILeaderViewSource? Leader { get; init; }
+
     public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
 
-    /// <inheritdoc cref="Sessions.DispatchingContext.ProbeDataPaths"/>
+    /// <inheritdoc cref="DispatchingContext.ProbeDataPaths"/>
     public Func<ImmutableArray<int>, CancellationToken, Task<IReadOnlySet<int>?>> ProbeDataPaths { get; init; } =
         static (_, _) => Task.FromResult<IReadOnlySet<int>?>(null);
 
@@ -73,6 +79,9 @@ public sealed record ManagerContext(
     /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
     internal AuditTarget? Audit { get; init; }
 
+    /// <summary>Set by <see cref="LeaderVerdicts"/>.</summary>
+    internal NodeReports Reports { get => field ?? (Leader is null ? NodeReports.Assumed : NodeReports.None); init; }
+
     internal int? TlsPort { get; init; }
 
     /// <summary>Outside of a request, nothing is kept between searches.</summary>
@@ -86,6 +95,8 @@ public sealed record ManagerContext(
     /// <param name="permission">the permission of the request's route</param>
     internal ManagerContext For(Caller caller, Permission? permission) =>
         this with { Caller = caller, IsScoped = !IsClusterWide(permission) };
+
+    internal ReconcileContext ContextOf(StateSnapshot state) => new(state, Time.GetUtcNow(), Ids) { Reports = Reports };
 
     /// <exception cref="ApiException">the caller's namespace does not exist</exception>
     internal void RequireNamespace()

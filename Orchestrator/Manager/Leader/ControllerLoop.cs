@@ -9,6 +9,8 @@ public sealed record ControllerContext(
     StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Random)
 {
     public Func<UsageSnapshot> Usage { get; init; } = static () => UsageSnapshot.Empty;
+
+    public Func<NodeReports> Reports { get; init; } = static () => NodeReports.Assumed;
 }
 
 /// <summary>watch → decide → propose, for one controller, while this manager is the leader.</summary>
@@ -62,9 +64,10 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         var due = _queue.TakeDue(_clock.Now);
         foreach (var key in due)
         {
+            var reports = context.Reports();
             var reconcile = new ReconcileContext(context.Store.Current, context.Time.GetUtcNow(), context.Ids)
             {
-                Usage = context.Usage(),
+                Usage = context.Usage(), Reports = reports,
             };
             var begin = context.Time.GetTimestamp();
             var parts = _queue.Decide(reconcile, key, _clock.Now);

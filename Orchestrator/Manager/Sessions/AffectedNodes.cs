@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
@@ -54,7 +55,10 @@ internal static class AffectedNodes
 
     private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } next
-        && (DetectionDiffers(old, next, old.TemplateRevision) || DetectionDiffers(old, next, next.TemplateRevision));
+        && (DetectionDiffers(old, next, old.TemplateRevision) || DetectionDiffers(old, next, next.TemplateRevision)
+            || (old.Revision != next.Revision && after.TasksOf(id).Values.Any(AwaitsPort)));
+
+    private static bool AwaitsPort(ServiceTask task) => !PredecessorPorts.AwaitedBy(task).IsEmpty;
 
     /// <summary>Agents detect a task's listening port if a domain does not specify it. The second comparison holds for
     /// every new revision of the service during a task's minReadySeconds, because it may correct the port.</summary>

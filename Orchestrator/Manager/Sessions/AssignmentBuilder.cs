@@ -62,8 +62,11 @@ internal static class AssignmentBuilder
             NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network
                 ?? "",
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
-            PortDetection =
-                PeerPorts.AppliesTo(state, task) ? PortDetection.Observed : PortDetectionInputs.ModeOf(state, task),
+            PortDetection = PeerPorts.AppliesTo(state, task)
+                || (task.Addresses.IsEmpty && PredecessorPorts.AreNeededForHostPorts(spec))
+                    ? PortDetection.Observed
+                    : PortDetectionInputs.ModeOf(state, task),
+            PredecessorPorts = PredecessorPorts.AwaitedBy(task),
             PeerPorts = PeerPorts.Of(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
             HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(service), // old tasks stay up

@@ -59,6 +59,8 @@ public sealed class Dispatcher
 
     public UsageSnapshot Usage => _shared.Usage.Current;
 
+    internal StatusConfirmations Confirmations => _shared.Confirmations;
+
     /// <summary>Runs until cancelled, or until one of its loops fails; every session is closed then.</summary>
     public async Task RunAsync(CancellationToken ct)
     {

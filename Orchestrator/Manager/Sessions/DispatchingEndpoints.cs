@@ -13,6 +13,7 @@ namespace Orchestrator.Manager.Sessions;
 public static class DispatchingEndpoints
 {
     private const int MaxBodyBytes = 64 * 1024;
+    private const int MaxViewRequestBytes = 1024 * 1024;
 
     /// <param name="currentDispatcher">serves the agents; null unless this manager is the leader</param>
     /// <param name="leaderAddress">the leader's <c>ip:port</c> if that is another manager; otherwise empty</param>
@@ -37,6 +38,7 @@ public static class DispatchingEndpoints
         Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
         Post(ClusterPaths.Invite, SendDialBackAsync).Requires(Verb.Create, "stream-invitation");
         Post(ClusterPaths.Usage, UsageAsync).Requires(Verb.Read, "usage");
+        Post(ClusterPaths.LeaderView, ViewAsync).Requires(Verb.Read, "usage");
 
         IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
             routes.MapPost(
@@ -156,6 +158,19 @@ public static class DispatchingEndpoints
     {
         dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
         return ClusterCall.WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
+    }
+
+    private static async Task ViewAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
+        var request = await ClusterCall.ReadAsync<LeaderViewRequest>(context, MaxViewRequestBytes, ct);
+        var view = await dispatcher.Confirmations.ReadAsync(request.Nodes, ct);
+        var response = new LeaderViewResponse
+        {
+            Now = view.Now, Index = view.Index, TermStart = view.TermStart,
+            Nodes = [.. view.ConfirmedUntil!.Select(pair => new ConfirmedNode { Id = pair.Key, Until = pair.Value })],
+        };
+        await ClusterCall.WriteAsync(context, response, ct);
     }
 
     private static string AddressOf(HttpContext context) =>

@@ -23,6 +23,8 @@ internal sealed class NodeSession(NodeId node, long since)
 
     public SessionNetworks Networks { get; } = new();
 
+    public StatusRequests StatusRequests { get; } = new();
+
     /// <summary>Null until the agent has sent it.</summary>
     public AgentHello? Hello
     {

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Services;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions;
@@ -8,7 +9,8 @@ namespace Orchestrator.Manager.Sessions;
 /// <param name="MinReadyRevision">the service's revision while an update applies <c>minReadySeconds</c> to the task,
 /// otherwise 0. Such a task becomes ready only once it listens on the gateway's port. Each change of the service raises
 /// the revision and so resends the task, because the change may have corrected that port</param>
-internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong MinReadyRevision)
+/// <param name="AwaitingRevision">the same while the task awaits one of its <see cref="PredecessorPorts"/></param>
+internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong MinReadyRevision, ulong AwaitingRevision)
 {
     public static ulong MinReadyRevisionOf(Service? service, ulong taskRevision) =>
         service is not null && MinReadyPeriods.AppliesTo(service, taskRevision) ? service.Revision : 0;
@@ -29,8 +31,10 @@ internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong Mi
             byTask.Remove(key);
         foreach (var (key, task) in tasks)
         {
+            var service = state.Service(task.ServiceId);
             var inputs = new PortDetectionInputs(
-                ModeOf(state, task), MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
+                ModeOf(state, task), MinReadyRevisionOf(service, task.Revision),
+                PredecessorPorts.AwaitedBy(task).IsEmpty ? 0 : service?.Revision ?? 0);
             if (task.Status.State.IsTerminal() || inputs == sent.GetValueOrDefault(key))
                 continue;
             changed = changed.Add(key);

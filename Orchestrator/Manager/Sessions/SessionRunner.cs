@@ -54,6 +54,8 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
             var isMigrated = context.Migrated.Task.IsCompleted;
             if (isMigrated && held?.Take() is { } earlier)
                 await StoreReportAsync(earlier, ct);
+            if (message is StatusConfirmation || OutdatedAgents.CountsAsConfirmation(message, session.Hello))
+                context.Confirmations.Confirm(session);
             switch (message)
             {
                 case AgentHello hello:

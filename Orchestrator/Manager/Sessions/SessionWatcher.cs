@@ -102,6 +102,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
             await SendAsync(provided, ct);
         if (_plugins.Next(state) is { } plugins)
             await SendAsync(plugins, ct);
+        if (session.StatusRequests.TryOpen(context.Dispatch.Now))
+            await SendAsync(new StatusRequest(), ct);
     }
 
     private async Task WaitForHelloAsync(CancellationToken ct)

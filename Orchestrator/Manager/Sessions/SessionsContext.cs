@@ -32,6 +32,8 @@ internal sealed record SessionsContext(
 
     public UsageCollector Usage { get; } = new(Dispatch, Sessions);
 
+    public StatusConfirmations Confirmations { get; } = new(Dispatch, Sessions);
+
     public SecretFetcher Secrets { get; } = new(Dispatch);
 
     /// <summary>Confirms a missing node with a read barrier, because this manager may be behind.</summary>

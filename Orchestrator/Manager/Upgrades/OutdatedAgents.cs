@@ -10,6 +10,8 @@ internal static class OutdatedAgents
     /// <returns>the message that is safe to send to this agent; null if there is none</returns>
     public static ManagerMessage? Adapt(ManagerMessage message, AgentHello hello)
     {
+        if (message is StatusRequest && !hello.ConfirmsStatuses)
+            return null;
         if (!UpgradeGate.IsOutdated(hello.Description.DaemonVersion))
             return message;
         // Version 0.3 added streams, together with the gateway and all message types below.
@@ -24,6 +26,11 @@ internal static class OutdatedAgents
             _ => message,
         };
     }
+
+    /// <summary>An agent before 0.7 gets no <see cref="StatusRequest"/>. It sends its statuses without delay, so its
+    /// next heartbeat is the closest to a confirmation.</summary>
+    public static bool CountsAsConfirmation(AgentMessage message, AgentHello? hello) =>
+        message is AgentHeartbeat && hello is { ConfirmsStatuses: false };
 
     /// <summary>A task may have been assigned before the node reconnected with an outdated version, which would create
     /// its container without the settings that it does not know. The task is shut down, and thus rescheduled.</summary>

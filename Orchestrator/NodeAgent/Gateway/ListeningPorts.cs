@@ -31,12 +31,8 @@ internal static class ListeningPorts
     private static readonly ImmutableArray<string> Open = [Established, SynReceived, CloseWait, .. Closing];
 
     /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
-    public static bool AreListening(int pid, IEnumerable<uint> ports, bool matchAny)
-    {
-        if (FindListening(pid) is not { } listening)
-            return true;
-        return matchAny ? ports.Any(listening.Contains) : ports.All(listening.Contains);
-    }
+    public static bool Satisfy(int pid, Func<IReadOnlyCollection<uint>, bool> check) =>
+        FindListening(pid) is not { } listening || check(listening);
 
     /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
     public static IEnumerable<uint> Of(int pid) => FindListening(pid) ?? [];

@@ -46,6 +46,12 @@ internal static class PortDetector
         TaskRecord task, InspectResult.Present inspected, DateTimeOffset now)
     {
         var ports = task.Scan is { ChangedAt: null } stable ? stable.Listening : task.Status.Detected?.Listening ?? [];
+        // An update can begin before a scan is stable, and must know on which ports with traffic the task listens.
+        var isPortKnown =
+            task.Assignment.PortDetection == PortDetection.Observed || ExposedPort(inspected.Container) > 0;
+        if (isPortKnown && task.Scan is { ChangedAt: not null } changing)
+            return PortScanner.Normalize(StartupPortCheck.PortsWithTraffic(task, inspected.Container)
+                .Where(port => changing.Listening.Contains((int)port)).Concat(ports.Select(port => (uint)port)));
         // An update starts the next replica before a scan is stable, and that replica must know which ports to await.
         // Until then, report the ports that this task has awaited itself, on which it is now known to listen.
         return ports.IsEmpty && inspected.IsListening

@@ -1,5 +1,6 @@
 using MessagePack;
 using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -52,7 +53,7 @@ internal static class PortScanner
         var (running, phase) = (observed.Container, PhaseOf(task));
         if (!IsScanning(task) || running.Pid == 0)
             return null;
-        if (phase == Phase.NoPortYet && IsBackgroundWorker(task, running, now))
+        if (phase == Phase.NoPortYet && IsBackgroundWorker(task, observed, now))
             return null;
         var interval = phase switch
         {
@@ -69,7 +70,7 @@ internal static class PortScanner
     public static TaskAndContainer WithScanResult(TaskAndContainer view, ScanPorts call, IEnumerable<uint> ports)
     {
         var (before, at) = (view.Task.Scan, call.At);
-        var scan = Debounce(before, Normalize(ports), at);
+        var scan = Debounce(before, PortsToReport(view.Task, call.Container, ports), at);
         if (at >= scan?.WatchUntil)
             scan = scan with { ChangedAt = null, WatchUntil = null }; // this was the last scan
         return new TaskAndContainer(
@@ -79,6 +80,16 @@ internal static class PortScanner
 
     public static ImmutableArray<int> Normalize(IEnumerable<uint> ports) =>
         [.. ports.Select(port => (int)port).Distinct().Order().Take(DetectedPorts.MaxListening)];
+
+    /// <summary>The ports with traffic have priority within the limit. A task without an address may use the host's
+    /// network, where any other port may belong to another program.</summary>
+    private static ImmutableArray<int> PortsToReport(
+        TaskRecord task, ContainerObservation running, IEnumerable<uint> ports)
+    {
+        var isUsed = ports.Distinct().Order().ToLookup(StartupPortCheck.PortsWithTraffic(task, running).Contains);
+        var others = LocalPorts.HasOverlayAddress(task.Assignment) ? isUsed[false] : [];
+        return Normalize(isUsed[true].Concat(others).Take(DetectedPorts.MaxListening));
+    }
 
     private static Phase PhaseOf(TaskRecord task)
     {
@@ -105,11 +116,15 @@ internal static class PortScanner
     }
 
     /// <summary>Whether further scans for a first port are pointless. A task with a domain must listen.</summary>
-    private static bool IsBackgroundWorker(TaskRecord task, ContainerObservation running, DateTimeOffset now)
+    private static bool IsBackgroundWorker(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
+        var running = observed.Container;
+        var isPublished = StartupPortCheck.PortsWithTraffic(task, running).Any();
+        if (isPublished && observed.CheckedAt is null) // even an old task must tell its successor where to listen
+            return false;
         var getsNoRequests = task.Assignment is { PortDetection: PortDetection.Observed, HttpPorts.IsEmpty: true }
             && !task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
-        var mayListenSoon = !running.Exposed.IsEmpty || running.Health == ContainerHealth.Starting;
+        var mayListenSoon = isPublished || !running.Exposed.IsEmpty || running.Health == ContainerHealth.Starting;
         return getsNoRequests && (!mayListenSoon || task.AgeOf(running, now) > MaxStartTime);
     }
 }

@@ -128,6 +128,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     if (context.Lease.Acknowledge(ack.Number) && _assignmentVersion > 0)
                         context.Fence.StartHeldTasks();
                     break;
+                case StatusRequest:
+                    context.Outbox.RequestConfirmation();
+                    break;
                 case DialBackMessage dialBack: // a manager asks this agent to open a stream to it
                     context.Streams.QueueDialBack(
                         dialBack.Manager.Length > 0 ? dialBack : dialBack with { Manager = connection.Address });
@@ -189,7 +192,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         var hello = new AgentHello
         {
             Description = reported, Files = agent.Files.ReceivedIds, SupportsStreams = true,
-            Tls = agent.Identity.Current.Tls,
+            Tls = agent.Identity.Current.Tls, ConfirmsStatuses = true,
         };
         await SendAsync(stream, hello, ct);
         // Use the monotonic clock: setting the wall clock back would delay heartbeats until the node is marked down.
@@ -232,6 +235,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         ct.ThrowIfCancellationRequested();
         if (context.Outbox.Take() is { } statuses)
             await SendAsync(stream, statuses, ct);
+        if (context.Outbox.TakeConfirmation() is { } confirmation)
+            await SendAsync(stream, confirmation, ct);
         if (context.Lease.DueIn() <= TimeSpan.Zero)
         {
             var renewal = context.Outbox.CreateRenewal();

@@ -24,6 +24,9 @@ internal sealed class StatusOutbox(TimeProvider clock)
 
     private long _waitingSince;
 
+    /// <summary>The acknowledgements that must precede a confirmation; null if none is requested.</summary>
+    private int? _reportsAhead;
+
     /// <summary>Called when there may be a report to send.</summary>
     public Action Ready { get; set; } = static () => { };
 
@@ -113,9 +116,32 @@ internal sealed class StatusOutbox(TimeProvider clock)
         {
             if (number < _lastReport)
                 return;
+            if (_sent.Count > 0)
+                _reportsAhead--;
             _sent.Clear();
         }
         Ready();
+    }
+
+    /// <summary>The leader wants to know when it has the statuses that are queued now.</summary>
+    public void RequestConfirmation()
+    {
+        lock (_lock)
+            _reportsAhead = (_sent.Count > 0 ? 1 : 0)
+                + ((_waiting.Count + MaxStatusesPerReport - 1) / MaxStatusesPerReport);
+        Ready();
+    }
+
+    /// <returns>null unless a confirmation is due. Later statuses do not delay it</returns>
+    public StatusConfirmation? TakeConfirmation()
+    {
+        lock (_lock)
+        {
+            if (_reportsAhead is null || (_reportsAhead > 0 && _waiting.Count + _sent.Count > 0))
+                return null;
+            _reportsAhead = null;
+            return new();
+        }
     }
 
     /// <summary>For a new session: requeues unacknowledged statuses, unless newer ones are waiting.</summary>
@@ -126,7 +152,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
             foreach (var (task, status) in _sent)
                 _waiting.TryAdd(task, status);
             _sent.Clear();
-            (_number, _lastReport) = (0, 0);
+            (_number, _lastReport, _reportsAhead) = (0, 0, null);
             _isUrgent = true;
         }
     }

@@ -44,9 +44,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         call switch
         {
             Step.Locate => await LocateAsync(task, ct),
-            Step.Probe probe =>
-                ListeningPorts.AreListening(probe.Container.Pid, probe.Ports, probe.AnyPortSuffices)
-                    ? probe.Container : null,
+            Step.Probe probe => ListeningPorts.Satisfy(probe.Container.Pid, probe.IsPassedBy) ? probe.Container : null,
             ScanPorts scan => scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] },
             Step.Drain drain => FindOpenConnections(drain),
             _ => await ExecuteThrottledAsync(task, call, ct),

@@ -9,7 +9,8 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// from the user's health check and readiness probe, and runs once those have passed. Pure.</summary>
 internal static class StartupPortCheck
 {
-    /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
+    /// <summary>How long after its start a container may take to listen. It then counts as running anyway, unless
+    /// it has <see cref="RequiredPorts"/>.</summary>
     private static readonly TimeSpan ListenTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The listen timeout for exposed ports: an image may expose ports that are never used.</summary>
@@ -29,7 +30,24 @@ internal static class StartupPortCheck
             return null;
         var awaitsUserCheck = running.Health is ContainerHealth.Starting or ContainerHealth.Unhealthy
             || AwaitsReadinessProbe(task);
-        return awaitsUserCheck ? null : ChoosePorts(task, running, now);
+        if (awaitsUserCheck)
+            return null;
+        var (check, required) = (ChoosePorts(task, running, now), RequiredPorts(task, running));
+        if (required.IsEmpty)
+            return check;
+        return check is null
+            ? new(running, required, now) { AnyPortSuffices = true }
+            : check with { AlsoOneOf = required };
+    }
+
+    /// <summary>The task must listen on one of these, however long that takes: its predecessor in an update served
+    /// traffic on them, and they still get traffic. A health check or readiness probe decides instead.</summary>
+    private static ImmutableArray<uint> RequiredPorts(TaskRecord task, ContainerObservation running)
+    {
+        var earlier = task.Assignment.PredecessorPorts;
+        return earlier.IsEmpty || HasUserCheck(task, running)
+            ? []
+            : [.. PortsWithTraffic(task, running).Distinct().Where(port => earlier.Contains((int)port))];
     }
 
     private static Step.Probe? ChoosePorts(TaskRecord task, ContainerObservation running, DateTimeOffset now)
@@ -70,7 +88,7 @@ internal static class StartupPortCheck
     }
 
     /// <summary>The published TCP ports, and those to which the HTTP proxy sends requests.</summary>
-    private static IEnumerable<uint> PortsWithTraffic(TaskRecord task, ContainerObservation running) =>
+    public static IEnumerable<uint> PortsWithTraffic(TaskRecord task, ContainerObservation running) =>
         task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
             .Where(port => port.Protocol == PortProtocol.Tcp)
             .Select(port => port.Target)

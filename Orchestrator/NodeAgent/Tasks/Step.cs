@@ -36,6 +36,13 @@ public abstract record Step
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
         public bool AnyPortSuffices { get; init; }
+
+        /// <summary>Unless this is empty, the container must also listen on one of these ports.</summary>
+        public ImmutableArray<uint> AlsoOneOf { get; init; } = [];
+
+        public bool IsPassedBy(IReadOnlyCollection<uint> listening) =>
+            (AnyPortSuffices ? Ports.Any(listening.Contains) : Ports.All(listening.Contains))
+            && (AlsoOneOf.IsEmpty || AlsoOneOf.Any(listening.Contains));
     }
 
     /// <summary>One poll of a <see cref="ConnectionDrain"/>: checks for inbound connections, and closes none.</summary>

@@ -102,6 +102,22 @@ internal sealed class StatusOutboxTests
         Assert.That(outbox.Take(), Is.Null);
     }
 
+    [Test]
+    public void A_confirmation_awaits_only_the_statuses_that_were_queued_at_its_request()
+    {
+        var outbox = new StatusOutbox(_clock);
+        Put(outbox, 1, TaskState.Running);
+        _ = outbox.Take();
+        Put(outbox, 1, TaskState.Failed);
+        outbox.RequestConfirmation();
+        outbox.Acknowledge(1);
+        Assert.That(Content(outbox.Take()), Is.EqualTo("#2: 1=failed"));
+        Put(outbox, 2, TaskState.Running);
+        Assert.That(outbox.TakeConfirmation(), Is.Null);
+        outbox.Acknowledge(2);
+        Assert.That((outbox.TakeConfirmation() is null, outbox.TakeConfirmation() is null), Is.EqualTo((false, true)));
+    }
+
     private static void Put(StatusOutbox outbox, int task, TaskState state) =>
         outbox.Put(Assignments.Id(task), new TaskStatus { State = state });
 

@@ -60,6 +60,8 @@ internal sealed class AgentProcess
 
     public void Hear(StatusAck receipt) => _outbox.Acknowledge(receipt.Number);
 
+    public void RequestConfirmation() => _outbox.RequestConfirmation();
+
     public void Hear(AssignmentSet set)
     {
         if (!_sessions.Takes(set))

@@ -96,6 +96,8 @@ internal sealed class AgentSessions
                 return;
             if (_outbox.Take() is { } report)
                 Send(report);
+            if (_outbox.TakeConfirmation() is { } confirmation)
+                Send(confirmation);
             if (_outbox.DueIn() is not null)
                 ScheduleStatusReport();
         });

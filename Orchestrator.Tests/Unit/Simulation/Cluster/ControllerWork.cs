@@ -53,8 +53,12 @@ internal sealed class ControllerWork
         }
         _decided = _agenda.TakeDue(now);
         _refused.Clear();
+        var context = new ReconcileContext(_leader.State, _leader.Now, _cluster.Ids)
+        {
+            Usage = _leader.Usage, Reports = _leader.Sessions.Confirmations,
+        };
         foreach (var key in _decided)
-            foreach (var part in _agenda.Decide(new(_leader.State, _leader.Now, _cluster.Ids) { Usage = _leader.Usage }, key, now))
+            foreach (var part in _agenda.Decide(context, key, now))
             {
                 _inFlight++;
                 _leader.Propose(part, applied => OnResult(key, applied));

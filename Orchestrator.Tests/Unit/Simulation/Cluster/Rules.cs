@@ -30,14 +30,10 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// <summary>The newest state that any manager has applied.</summary>
     public StateSnapshot State { get; private set; } = StateSnapshot.Empty;
 
-    /// <summary>When the newest leader began to act, on the steady clock of the first host.</summary>
-    public DateTimeOffset ElectedAt { get; private set; }
-
     public OwnDataChecker OwnData { get; } = new();
 
     public void Leads(Manager manager, ulong term)
     {
-        ElectedAt = cluster.Hosts[0].Clock.Steady;
         cluster.Trace(() => $"{manager.Address} leads in term {term}");
         Require(_leaders.TryAdd(term, manager), "one leader acts in a term", () => $"{manager.Address} in term {term}");
     }

@@ -9,6 +9,7 @@ internal sealed class Session
     private readonly Office _leader;
     private readonly Link _link;
     private readonly SessionVolumes _volumes;
+    private readonly StatusRequests _requests = new();
     private AssignmentView _view = AssignmentView.Empty;
     private NodeDescription? _description;
 
@@ -37,6 +38,11 @@ internal sealed class Session
         _leader.Sessions.Touch(Node);
         if (message is AgentStatusReport report)
             _leader.Sessions.Reports.Add(this, report);
+        if (message is StatusConfirmation && _requests.Close() is { } time)
+        {
+            _leader.Sessions.Confirmed(Node, time);
+            LookSoon();
+        }
         foreach (var service in (message as ActivationRequest)?.Services ?? [])
             _leader.Activate(service);
         if (message is UsageReport usage)
@@ -48,6 +54,12 @@ internal sealed class Session
     }
 
     public void Confirm(ulong report) => _link.ToAgent(agent => agent.Hear(new StatusAck { Number = report }));
+
+    public void RequestConfirmation()
+    {
+        _requests.Want();
+        LookSoon();
+    }
 
     public void LookSoon()
     {
@@ -103,5 +115,7 @@ internal sealed class Session
             _setNumber = set.Number;
             _link.ToAgent(agent => agent.Hear(set));
         }
+        if (_requests.TryOpen(_leader.Now))
+            _link.ToAgent(agent => agent.RequestConfirmation());
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Orchestrator.Control;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Sessions;
 
@@ -11,12 +12,14 @@ internal sealed class Sessions
     private readonly Office _leader;
     private readonly Dictionary<string, LastHeartbeat> _lastSeen = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Session> _open = new(StringComparer.Ordinal);
+    private readonly DateTimeOffset _termStart;
+    private ImmutableDictionary<string, DateTimeOffset> _confirmed = ImmutableDictionary<string, DateTimeOffset>.Empty;
     private HeartbeatLog _heartbeats;
     private StateSnapshot _seen;
 
     public Sessions(SimulatedCluster cluster, Office leader)
     {
-        (_cluster, _leader, _seen) = (cluster, leader, leader.State);
+        (_cluster, _leader, _seen, _termStart) = (cluster, leader, leader.State, leader.Now);
         _heartbeats = new HeartbeatLog(_lastSeen, Now)
         {
             InitialNodes = leader.State.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
@@ -26,6 +29,8 @@ internal sealed class Sessions
     }
 
     public Reports Reports { get; }
+
+    public NodeReports Confirmations => new(_confirmed, node => Find(node)?.RequestConfirmation()) { TermStart = _termStart };
 
     private DateTimeOffset Now => _leader.Manager.Clock.Steady;
 
@@ -43,6 +48,8 @@ internal sealed class Sessions
         if (Find(session.Node) == session)
             _open.Remove(session.Node.Value);
     }
+
+    public void Confirmed(NodeId node, DateTimeOffset time) => _confirmed = _confirmed.SetItem(node.Value, time);
 
     public void Touch(NodeId node)
     {

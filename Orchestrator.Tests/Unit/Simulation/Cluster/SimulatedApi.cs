@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Control;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
@@ -37,9 +38,10 @@ internal sealed class SimulatedApi(SimulatedCluster cluster)
             return;
         cluster.Trace(() => $"$ {command}{Namespaces.Flag(space ?? "")}");
         var proposer = new Proposer(manager);
-        var context = new ManagerContext(manager.Store, proposer, new FakeGroup(), null!, manager.Clock, cluster.Ids)
+        var leader = cluster.ManagerAddresses.Select(address => cluster.FindManager(address)?.Office).MaxBy(office => office?.Term);
+        var context = new ManagerContext(manager.Store, proposer, new FakeGroup(), null!, (leader?.Manager ?? manager).Clock, cluster.Ids)
         {
-            Stats = null!, Streams = new UnreachableNodes(),
+            Stats = null!, Streams = new UnreachableNodes(), Reports = leader?.Sessions.Confirmations ?? NodeReports.None,
         };
         if (space is not null)
             context = context.For(new DefaultHttpContext { User = Caller.Local.In(Namespaces.FromStored(space)) });

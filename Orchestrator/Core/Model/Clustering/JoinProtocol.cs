@@ -49,6 +49,9 @@ public static class ClusterPaths
     /// <summary>POST without a body, managers only: the leader's usage snapshot.</summary>
     public const string Usage = "/swarmnet/v1/manager/usage";
 
+    /// <summary>POST, managers only: <see cref="LeaderViewRequest"/> → <see cref="LeaderViewResponse"/>.</summary>
+    public const string LeaderView = "/swarmnet/v1/manager/view";
+
     /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by a node dialing back: a duplex byte stream.</summary>
     public const string Streams = "/swarmnet/v1/streams";
 

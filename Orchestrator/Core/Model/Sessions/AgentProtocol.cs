@@ -10,6 +10,7 @@ namespace Orchestrator.Core.Model;
 [Union(4, typeof(NetworkAck))]
 [Union(5, typeof(UsageReport))]
 [Union(6, typeof(ActivationRequest))] // requests a scale-up from zero
+[Union(7, typeof(StatusConfirmation))]
 public abstract record AgentMessage;
 
 [MessagePackObject]
@@ -25,6 +26,9 @@ public sealed record AgentHello : AgentMessage
 
     /// <summary>Null if the agent cannot rotate the CA. A change starts a new session.</summary>
     [Key(3)] public NodeTls? Tls { get; init; }
+
+    /// <summary>The agent responds to a <see cref="StatusRequest"/>.</summary>
+    [Key(4)] public bool ConfirmsStatuses { get; init; }
 }
 
 [MessagePackObject]
@@ -64,6 +68,7 @@ public sealed record AgentDescription : AgentMessage
 [Union(9, typeof(DialBackMessage))]
 [Union(10, typeof(TaskTokenSet))]
 [Union(11, typeof(PluginSet))]
+[Union(12, typeof(StatusRequest))]
 public abstract record ManagerMessage;
 
 /// <summary>First frame of a session, and again whenever something in it changes.</summary>
@@ -217,6 +222,9 @@ public sealed record Assignment
     /// <inheritdoc cref="RoutedTask.BlocksMetadata"/>
     [Key(37)] public bool BlocksMetadata { get; init; }
 
+    /// <summary>A task without a health check must listen on one of these, if any of them still gets traffic.</summary>
+    [Key(38)] public ImmutableArray<int> PredecessorPorts { get; init; } = [];
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }
@@ -255,6 +263,15 @@ public sealed record StatusAck : ManagerMessage
 {
     [Key(0)] public ulong Number { get; init; }
 }
+
+/// <summary>Requests a <see cref="StatusConfirmation"/>. A session has at most one open request, and the first one
+/// follows the complete <see cref="AssignmentSet"/>.</summary>
+[MessagePackObject]
+public sealed record StatusRequest : ManagerMessage;
+
+/// <summary>Every status that the agent had when the <see cref="StatusRequest"/> arrived is acknowledged.</summary>
+[MessagePackObject]
+public sealed record StatusConfirmation : AgentMessage;
 
 /// <summary>The node was removed from the cluster: stop every task, forget the cluster.</summary>
 [MessagePackObject]

@@ -118,6 +118,9 @@ public sealed record RecordedService
     /// <summary>A rollback does not rerun a one-shot service. This is the image that it would have restored, kept for
     /// the service's next deployment; otherwise null.</summary>
     [Key(3)] public string? RolledBackImage { get; init; }
+
+    /// <summary>The service was removed after this version had finished, so the version is no server.</summary>
+    [Key(4)] public bool HasFinished { get; init; }
 }
 
 [MessagePackObject]

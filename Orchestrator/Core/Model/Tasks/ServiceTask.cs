@@ -223,4 +223,7 @@ public sealed record RestartRecord
 
     /// <summary>In an ordered service: the replaced task was still waiting for the lower slots.</summary>
     [Key(6)] public bool IsFirstStart { get; init; }
+
+    /// <summary>In an update: the TCP ports on which the slot's last task of an earlier version listened.</summary>
+    [Key(7)] public ImmutableArray<int> PredecessorPorts { get; init; } = [];
 }

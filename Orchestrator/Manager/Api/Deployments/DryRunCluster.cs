@@ -33,7 +33,7 @@ internal sealed class DryRunCluster : IProposer
     /// <summary>All writes as one transaction, which is rejected if an object that they read has changed.</summary>
     public Transaction Writes => Transaction.Join(_accepted, Start.Index) with { At = Manager.Time.GetUtcNow() };
 
-    public ReconcileContext ContextIn(string ns) => new(State.In(ns), Manager.Time.GetUtcNow(), Manager.Ids);
+    public ReconcileContext ContextIn(string ns) => Manager.ContextOf(State.In(ns));
 
     /// <summary>A promotion names its images as a build does, also those from a registry.</summary>
     public Release ReleaseOf(

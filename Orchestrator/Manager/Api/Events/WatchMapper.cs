@@ -1,3 +1,4 @@
+using Orchestrator.Control;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
@@ -78,7 +79,8 @@ internal static class WatchMapper
     {
         var dto = ServiceMapper.ToDto(state, service, caller, now);
         dto.ServiceStatus = ServiceMapper.Status(state, service);
-        dto.Rollout = DeploymentMapper.RolloutOf(state, service, now);
+        // The stream sends only changes of the state, so it could not report a confirmation.
+        dto.Rollout = DeploymentMapper.RolloutOf(state, service, now, NodeReports.Assumed);
         dto.TemplateRevision = service.TemplateRevision;
         return dto;
     }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Upgrades;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Upgrades;
 
@@ -22,8 +23,17 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
             await RunBarrierAsync(manager, http.RequestAborted);
         if (context.Manager is { } current && !MigrationBarrier.IsOpen(current.Store.Current) && UsesState(http))
             await AwaitMigrationAsync(http, current);
+        if (context.Manager is { Leader: not null } active && NeedsLeaderView(http))
+        {
+            var adopted = await LeaderVerdicts.AdoptAsync(active, http.RequestAborted);
+            http.Features.Set(new AdoptedView(adopted.Time, adopted.Reports));
+        }
         await next(http);
     }
+
+    /// <summary>A write stores times, and a stack's history includes the outcomes that are not stored yet.</summary>
+    private static bool NeedsLeaderView(HttpContext http) => UsesState(http) && !AllowsStale(http)
+        && (!HttpMethods.IsGet(http.Request.Method) || http.Request.Path.StartsWithSegments("/swarmnet/v1/stacks"));
 
     /// <summary>Waits for a migration that is about to happen. While one is held back, only reads are served.</summary>
     private static async Task AwaitMigrationAsync(HttpContext http, ManagerContext manager)

@@ -20,9 +20,11 @@ internal sealed class ServiceEndpoints(ApiContext context)
         routes.MapDelete("/services/{id}", RemoveAsync).Requires(Verb.Delete, "service");
     }
 
-    private Task ListAsync(HttpContext http)
+    private async Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        if (http.Flag("rollout"))
+            manager = await LeaderVerdicts.AdoptForAsync(manager, seen => Filter(seen, http), http.RequestAborted);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var withStatus = http.Flag("status");
         var defaults = http.Flag("insertDefaults");
@@ -32,10 +34,11 @@ internal sealed class ServiceEndpoints(ApiContext context)
             var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
             var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
-            dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
+            if (http.Flag("rollout"))
+                dto.Rollout = DeploymentMapper.RolloutOf(state, service, now, manager.Reports);
             list.Add(dto);
         }
-        return Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
+        await Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
     }
 
     private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)
@@ -68,17 +71,20 @@ internal sealed class ServiceEndpoints(ApiContext context)
         ModeKind.GlobalJob => ModeNames.GlobalJob,
     };
 
-    private Task InspectAsync(HttpContext http)
+    private async Task InspectAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        if (http.Flag("rollout"))
+            manager = await LeaderVerdicts.AdoptForAsync(
+                manager, seen => [Lookups.Service(seen, http.RouteText("id"))], http.RequestAborted);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var service = Lookups.Service(state, http.RouteText("id"));
         var withDefaults = http.Flag("insertDefaults");
         var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
         var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
         dto.Defaults = withDefaults ? DefaultsMapper.Of(state, service) : null;
-        dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
-        return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
+        dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now, manager.Reports) : null;
+        await Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
     }
 
     private async Task CreateAsync(HttpContext http)

@@ -27,7 +27,10 @@ internal static class ServiceRemoval
                 $"service {service.Spec.Name} authenticates the requests of {string.Join(", ", names)}, which would "
                 + "then fail: first remove those services, or change their --domain-forward-auth", ErrorCodes.InUse);
         return
-            [.. UpdateGate.PauseDependentsOf(state, service, now), .. RemovalOrder.RemovalChanges(state, service, now)];
+        [
+            .. UpdateGate.PauseDependentsOf(state, service, now), .. RemovalOrder.RemovalChanges(state, service, now),
+            .. FinishedServices.MarkInHistory(state, [service]),
+        ];
     }
 
     public static IEnumerable<BrokenReference> BrokenDependents(StateSnapshot state, string name)

@@ -34,9 +34,10 @@ internal static class DeploymentMapper
         };
     }
 
-    public static RolloutDto RolloutOf(StateSnapshot state, Service service, DateTimeOffset now)
+    public static RolloutDto RolloutOf(StateSnapshot state, Service service, DateTimeOffset now, NodeReports reports)
     {
-        var status = ServiceVerdict.Of(new(state, now, IdSource.Secure), service); // no generated ID is kept
+        // No generated ID is kept.
+        var status = ServiceVerdict.Of(new(state, now, IdSource.Secure) { Reports = reports }, service);
         return new()
         {
             State = status.Stage switch

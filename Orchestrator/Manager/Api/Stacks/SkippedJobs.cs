@@ -60,7 +60,8 @@ internal sealed class SkippedJobs(StateSnapshot state, StackRevision revision)
     private bool WouldRunAgain(ServiceSpec recorded)
     {
         if (state.ServiceNamed(recorded.Name) is not { } current)
-            return recorded.Mode.IsJob || recorded.Template.Restart?.Condition == RestartCondition.None;
+            return recorded.Mode.IsJob || recorded.Template.Restart?.Condition == RestartCondition.None
+                || revision.Services.Any(item => item.HasFinished && item.Spec.Name == recorded.Name);
         return !recorded.Mode.IsJob && OneShots.RunsToCompletion(recorded)
             && !TemplateIdentity.AreSameVersion(current.Spec, recorded)
             && state.TasksOf(current.Id).Values.Any(task => task.Status.State == TaskState.Complete

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Access;
@@ -62,7 +61,7 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = ResolveStack(http);
         var number = http.Number("revision", "revision") ?? throw ApiException.Bad("revision: a number is required");
-        var reconcile = ContextOf(manager, manager.State);
+        var reconcile = manager.ContextOf(manager.State);
         var revision = new StackRevisions(reconcile.State, stack).All
             .FirstOrDefault(item => item.Number == number && item.Deployment is not null)
             ?? throw ApiException.Missing($"stack {stack} has no deployment {number}");
@@ -145,7 +144,7 @@ internal sealed class StackEndpoints(ApiContext context)
         if (begins)
             await manager.CommitAsync(
                 state => new StackRevisions(state, stack).Unfinished is null
-                    ? StackHistorySync.Sync(ContextOf(manager, state), stack)
+                    ? StackHistorySync.Sync(manager.ContextOf(state), stack)
                     : [],
                 http.RequestAborted);
         await manager.CommitAndRespondAsync(http, state =>
@@ -205,11 +204,8 @@ internal sealed class StackEndpoints(ApiContext context)
         return (manager, stack);
     }
 
-    private static ReconcileContext ContextOf(ManagerContext manager, StateSnapshot state) =>
-        new(state, manager.Time.GetUtcNow(), manager.Ids);
-
     private static StateSnapshot WithSyncedHistory(ManagerContext manager, string stack) =>
-        StackHistorySync.Simulate(ContextOf(manager, manager.State), stack);
+        StackHistorySync.Simulate(manager.ContextOf(manager.State), stack);
 
     private static StackRevisions HistoryOf(StateSnapshot state, string stack)
     {

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Tests.Unit.Simulation.Raft;
 using static Orchestrator.Tests.Unit.Simulation.Cluster.Deployments.StackVersion;
 
@@ -23,32 +22,6 @@ public sealed class KnownIssueSimulationTests
             }),
             () => users.UpdateDirectly(Sites[0], $"{Images.Good}:103"),
         ]);
-
-    [Test]
-    public void A_new_leader_still_reports_success_before_it_learns_of_a_crash() => AssertExcused(
-        [KnownIssues.CrashBeforeElection], (cluster, users) =>
-        {
-            var hasStopped = false;
-            cluster.Observers.Add((before, after) =>
-            {
-                if (hasStopped || !RestartsAsLastTask(before, after))
-                    return;
-                hasStopped = true;
-                foreach (var manager in cluster.World.Members)
-                {
-                    cluster.After(TimeSpan.Zero, manager.Crash);
-                    cluster.After(TimeSpan.FromSeconds(15), manager.Start);
-                }
-            });
-            // The site waits for the migration, so the worker crashes once before the deployment can succeed.
-            return [() => users.Deploy(new StackVersion(101) { Broken = Worker })];
-        });
-
-    /// <summary>Whether the replacement of a crashed worker begins to run, while the site is ready.</summary>
-    private static bool RestartsAsLastTask(StateSnapshot before, StateSnapshot after) =>
-        before.Tasks.Values.Count(task => before.SpecOf(task).Name == Sites[0] && task.Status.IsServing) == 2
-        && StateChanges.Updated(before.Tasks, after.Tasks).Any(task => after.SpecOf(task.New).Name == Worker
-            && task is { Old.Status.State: < TaskState.Running, New: { Status.State: TaskState.Running, Restart.Failures: > 0 } });
 
     private static void AssertExcused(string[] issues, Func<SimulatedCluster, Pipelines, Action[]> script) =>
         SeedRuns.AssertPass(SeedRuns.Selected ?? [1], seed => ClusterSimulation.Failure(seed, cluster =>

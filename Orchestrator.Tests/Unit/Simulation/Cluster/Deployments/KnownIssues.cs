@@ -11,6 +11,4 @@ internal static class KnownIssues
 
     /// <summary>A later version has kept that wrong port.</summary>
     public const string InheritedPort = "known issue: wrong port is inherited";
-
-    public const string CrashBeforeElection = "known issue: a new leader overlooks a crash";
 }

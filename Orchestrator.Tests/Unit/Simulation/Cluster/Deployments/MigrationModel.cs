@@ -47,9 +47,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     public bool IsRunning => _runs.Last is { EndedAt: null };
 
-    /// <summary>A site that was rolled back does not wait for a failed run, whichever came first.</summary>
-    private bool MayBeAbandoned => _isHeld != Answer.No
-        || (_runs.Last is { EndedAt: not null, HasCompleted: false } && _rolledBack.Values.Any(answer => answer != Answer.No));
+    private bool MayBeAbandoned => _isHeld != Answer.No;
 
     /// <summary>Whether a revision may succeed without a completed task of this image.</summary>
     public bool NeedsNoTask(string image) =>
@@ -90,10 +88,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
     private void Apply(CommandLog.Entry entry, StateSnapshot before, StateSnapshot after)
     {
         (before, after) = (before.In(""), after.In(""));
-        var isRace = entry.DecidedAt < _runs.ChangedAt;
-        foreach (var permit in _runs.Starting)
-            permit.WasOverlooked |= isRace;
-        var change = new Transition(before, after, isRace || _runs.Last is { Permit.WasOverlooked: true });
+        var change = new Transition(before, after, IsRace: entry.DecidedAt < _runs.ChangedAt);
         var secret = after.SecretNamed(Password)!.Id;
         switch (entry.Command)
         {

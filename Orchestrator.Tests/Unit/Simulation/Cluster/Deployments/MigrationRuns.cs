@@ -44,9 +44,6 @@ internal sealed class RunPermit(ulong index, Inputs inputs, int files, string re
     /// <summary>A release that has shared this run when it was about to start may also repeat it.</summary>
     public RunPermit? Repetition { get; set; }
 
-    /// <summary>A command was decided before the run's task existed, and committed afterwards.</summary>
-    public bool WasOverlooked { get; set; }
-
     /// <summary>The data was reset or restored when the run's task was about to start.</summary>
     public bool RacesWithRewind { get; set; }
 

@@ -14,9 +14,6 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     /// <summary>For a leader to record a direct update.</summary>
     private static readonly TimeSpan RecordingTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>For a failing image to exit, and for a healthy cluster to record that.</summary>
-    private static readonly TimeSpan ReportingTime = TimeSpan.FromSeconds(10);
-
     private readonly SortedSet<ulong> _succeeded = [];
 
     /// <summary>By row and version: the last state on which a change of the revision was decided.</summary>
@@ -147,20 +144,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails)
             && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec)
                 && task.Meta.UpdatedAt > revision.Deployment!.StartedAt); // not in an earlier attempt
-        var excuse = hasCrashed ? ExcuseForCrash(own.FindAll(task => task.Status.State == TaskState.Running)) : null;
-        SafetyViolation.Unless(
-            isReady && (!hasCrashed || excuse is not null), Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
-        if (excuse is not null)
-            effects.Add(excuse);
-    }
-
-    /// <summary>A failing image seems to recover if no manager hears of its next exit.</summary>
-    /// <returns>null if the leader must have heard of it</returns>
-    private string? ExcuseForCrash(List<ServiceTask> running)
-    {
-        if (running.Exists(task => cluster.Rules.ElectedAt > task.RunningSince))
-            return KnownIssues.CrashBeforeElection;
-        return running.Exists(task => cluster.Hosts[0].Clock.Steady - task.RunningSince > ReportingTime) ? "crash reported late" : null;
+        SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
     }
 
     /// <summary>The stack's state before the rollback is the revision that precedes it.</summary>
