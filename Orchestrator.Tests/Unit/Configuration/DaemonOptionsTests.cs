@@ -146,10 +146,19 @@ public sealed class DaemonOptionsTests
         Assert.That(Lengths(Read(new() { ["raft-snapshot-entries"] = ["200"] }, [], null)), Is.EqualTo((200, 20)));
     }
 
+    [Test]
+    public void A_number_in_the_file_means_the_same_as_a_quoted_one()
+    {
+        var options = Read([], [], """{ "raft-snapshot-entries": 5000, "min-free-disk": 0, "min-free-memory": 4294967296 }""");
+        Assert.That((options.RaftSnapshotEntries, options.MinFreeDisk.Bytes, options.MinFreeMemory.Bytes), Is.EqualTo((5000, 0L, 4L << 30)));
+    }
+
     [TestCase("{", "is not valid JSON")]
     [TestCase("[]", "expected one JSON object")]
     [TestCase("""{ "runtim": "docker" }""", "unknown setting 'runtim'")]
-    [TestCase("""{ "runtime": 3 }""", "'runtime' must be a string or a list of strings")]
+    [TestCase("""{ "runtime": null }""", "'runtime' must be a string, a number or a list of strings")]
+    [TestCase("""{ "runtime": 3 }""", "'runtime' in the configuration file: '3'")]
+    [TestCase("""{ "raft-snapshot-entries": 500.5 }""", "expected a whole number")]
     [TestCase("""{ "runtime": "podman" }""", "'runtime' in the configuration file: 'podman'")]
     public void A_bad_file_is_refused_with_the_reason(string file, string message)
     {

@@ -24,7 +24,7 @@ public sealed record OptionSources(
             : null;
     }
 
-    /// <summary>Reads the configuration file: one JSON object of strings, lists of strings and booleans.</summary>
+    /// <summary>Reads the configuration file: one JSON object of strings, numbers, booleans and string lists.</summary>
     /// <exception cref="OptionException">the file exists but cannot be used</exception>
     public static IReadOnlyDictionary<string, string[]> ReadFile(string path, IReadOnlyCollection<string> knownNames)
     {
@@ -65,12 +65,14 @@ public sealed record OptionSources(
             values[property.Name] = property.Value.ValueKind switch
             {
                 JsonValueKind.String => [property.Value.GetString()!],
+                JsonValueKind.Number => [property.Value.GetRawText()],
                 JsonValueKind.True or JsonValueKind.False when property.Name == DaemonOptions.PlainOverlayName =>
                     [property.Value.GetRawText()],
                 JsonValueKind.Array when property.Value.EnumerateArray()
                     .All(v => v.ValueKind == JsonValueKind.String) =>
                     [.. property.Value.EnumerateArray().Select(v => v.GetString()!)],
-                _ => throw new OptionException($"{path}: '{property.Name}' must be a string or a list of strings"),
+                _ => throw new OptionException(
+                    $"{path}: '{property.Name}' must be a string, a number or a list of strings"),
             };
         }
         return values;
