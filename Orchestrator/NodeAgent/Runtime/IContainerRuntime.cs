@@ -217,6 +217,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>A process in the container was OOM-killed. This is not always the cause of the exit.</summary>
     public bool OutOfMemory { get; init; }
 
+    /// <summary>The time of the last such kill; null if it is unknown.</summary>
+    public DateTimeOffset? OutOfMemoryAt { get; init; }
+
     public ContainerHealth Health { get; init; }
 
     /// <summary>The last line that a failed health check wrote. It may contain secrets.</summary>

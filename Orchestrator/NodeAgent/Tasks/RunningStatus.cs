@@ -64,7 +64,7 @@ internal readonly struct RunningStatus(
             IsPrimary = task.IsPrimary,
             RefusedRequest = previous.RefusedRequest,
             Claim = previous.Claim ?? running.Claim,
-            OutOfMemoryAt = previous.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
+            OutOfMemoryAt = KillTimes.Latest(previous.OutOfMemoryAt, [running, .. observed.PodContainers ?? []], now),
             Volumes = ReportedImageVolumes.Of(task, observed, found: []),
             Ports = running.Ports.IsEmpty ? previous.Ports : running.Ports,
         };

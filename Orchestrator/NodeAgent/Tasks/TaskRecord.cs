@@ -144,11 +144,13 @@ public sealed record TaskRecord
         if (EndsWithHost && next.State == TaskState.Shutdown)
             next = TerminalStatus.OnHostShutdown(next);
         var isOutOfMemory = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true };
+        var killedAt = next.OutOfMemoryAt ?? Status.OutOfMemoryAt;
         var status = next with
         {
             Notice = Notice,
             HasUnappliedUploads = HasUnappliedUploads,
-            OutOfMemoryAt = isOutOfMemory ? next.Timestamp : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
+            OutOfMemoryAt =
+                isOutOfMemory && (killedAt is null || killedAt < next.Timestamp) ? next.Timestamp : killedAt,
             // An error always gets structured details, because the managers would otherwise derive them from its text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
@@ -244,6 +246,7 @@ public sealed record TaskRecord
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary
             && Status.Claim == known.Claim
+            && (Status.OutOfMemoryAt is null || Status.OutOfMemoryAt <= known.OutOfMemoryAt)
             && (Status.RefusedRequest.Length == 0 || Status.RefusedRequest == known.RefusedRequest)
             && Status.Volumes.SequenceEqual(known.Volumes)
             && Status.Detected == known.Detected // the automatically detected ports

@@ -33,7 +33,11 @@ internal static class TerminalStatus
         if (Interrupted(ended, now) is { } interrupted)
             return interrupted;
         if (ended.ExitCode == 0)
-            return Status(TaskState.Complete, "finished", ended, now) with { WasSignaled = ended.WasSignaled };
+            return Status(TaskState.Complete, "finished", ended, now) with
+            {
+                WasSignaled = ended.WasSignaled,
+                OutOfMemoryAt = KillTimes.Latest(task.Status.OutOfMemoryAt, [ended], now),
+            };
         var reason = $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
         return Failed(ended, now).WithError(reason, new() { IsOutOfMemory = ended.OutOfMemory });
     }

@@ -33,6 +33,20 @@ public sealed class ProcessLimitTests
     }
 
     [Test]
+    public async Task A_killed_child_is_seen_while_the_task_runs()
+    {
+        RequireCgroups("memory");
+        var id = await _host.StartAsync(ProcessHost.Shell("tail /dev/zero 2>/dev/null; echo killed; exec sleep 1000") with
+        {
+            Limits = new ResourceLimits { MemoryBytes = 32 << 20 },
+        });
+        await _host.FirstLineAsync(id);
+
+        var seen = (await _host.Runtime.InspectAsync(id, default))!;
+        Assert.That((seen.State, seen.OutOfMemory), Is.EqualTo((ContainerState.Running, true)));
+    }
+
+    [Test]
     public async Task A_task_cannot_have_more_processes_than_its_limit()
     {
         RequireCgroups("pids");

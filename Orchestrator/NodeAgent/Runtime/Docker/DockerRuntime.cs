@@ -149,7 +149,7 @@ public sealed class DockerRuntime(
     {
         if (await FindAsync(containerId, ct) is not { } found || ObservationReader.Read(found, cluster) is not { } read)
             return null;
-        var container = read with { Volumes = _imageVolumes.Inspect(found, read) };
+        var container = _events.Kills.AddTo(read) with { Volumes = _imageVolumes.Inspect(found, read) };
         if (container.Health != ContainerHealth.Unhealthy)
             return container;
         try

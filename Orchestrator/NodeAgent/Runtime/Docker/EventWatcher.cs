@@ -19,6 +19,8 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
     private const int JitterSteps = 1000;
 
+    public MemoryKills Kills { get; } = new(time.GetUtcNow());
+
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync(
         ImageVolumeTracker volumes, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -90,8 +92,13 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
             stream, EngineJson.Default.Message, topLevelValues: true, ct))
         {
             cursor.LastEventNanoseconds = Math.Max(cursor.LastEventNanoseconds, change?.TimeNano ?? 0);
-            if (change?.Actor?.ID is { Length: > 0 } id)
-                hints.Add(id);
+            if (change?.Actor?.ID is not { Length: > 0 } id)
+                continue;
+            if (change is { Action: "oom", TimeNano: { } at })
+                Kills.Add(id, DateTimeOffset.UnixEpoch.AddTicks(at / TimeSpan.NanosecondsPerTick));
+            else if (change.Action == "destroy")
+                Kills.Forget(id);
+            hints.Add(id);
         }
     }
 

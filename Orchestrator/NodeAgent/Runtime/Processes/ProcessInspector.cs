@@ -52,7 +52,7 @@ internal sealed class ProcessInspector(ProcessRuntimeOptions options)
             return observed;
         observed = observed with { StartedAt = run.StartedAt, State = ContainerState.Running, Pid = run.Pid };
         if (run.IsShimAlive)
-            return observed;
+            return observed with { OutOfMemory = new TaskCgroup(plan.Cgroups).OutOfMemory() };
         // The shim may have written the exit record and exited between the two checks.
         if (ExitRecord.Load(directory.ExitFile) is { } late)
             return Exited(observed, run, late);

@@ -55,8 +55,8 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     internal bool OutOfMemory() => groups.Any(group =>
-        Counter($"{PathOf(group)}/memory.events", "oom_kill ") > 0
-        || Counter($"{PathOf(group)}/memory.oom_control", "oom_kill ") > 0);
+        (IsUnified(group) || group.StartsWith("memory:", StringComparison.Ordinal))
+        && Counter($"{PathOf(group)}/{(IsUnified(group) ? "memory.events" : "memory.oom_control")}", "oom_kill ") > 0);
 
     /// <summary>Removes the cgroups that are empty.</summary>
     internal void Remove()

@@ -46,5 +46,6 @@ internal sealed class TaskSweep(ProcessInspector inspector, Func<ProcessPlan, Co
     }
 
     private static bool Differs(ContainerObservation? now, ContainerObservation? last) =>
-        now?.State != last?.State || now?.Health != last?.Health;
+        now?.State != last?.State || now?.Health != last?.Health
+        || now?.OutOfMemory != last?.OutOfMemory;
 }

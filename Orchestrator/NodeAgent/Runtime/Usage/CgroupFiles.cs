@@ -39,6 +39,11 @@ internal sealed record CgroupFiles(string Cpu, string Memory, string MemoryDetai
         return new ContainerStats(time.Value, Math.Max(0, used - (cache ?? 0)), 0, 0);
     }
 
+    /// <returns>the number of processes that were killed for lack of memory; null if the group is gone</returns>
+    public long? ReadKills(KernelFiles files) => KernelFiles.Field(
+        files.Read($"{Path.GetDirectoryName(Memory)}/{(IsUnified ? "memory.events" : "memory.oom_control")}"),
+        "oom_kill ");
+
     /// <summary>An init system in the container moves its first process into a subgroup, which is cut off.</summary>
     private static string? ContainerGroup(string path, string containerId)
     {
