@@ -29,7 +29,7 @@ internal sealed class LeaderlessTimer(NodeLoopContext context)
     public string? TimeoutReason(long now) =>
         now - _since > MaxFailedElections * _options.MaxElectionTicks ? Describe(Tolerance()) : null;
 
-    private int Tolerance() => FaultTolerance.Of(context.Core.Membership, member => context.IsReachable(member.Id));
+    private int Tolerance() => FaultTolerance.Of(context.Core.Membership, member => context.IsResponding(member.Id));
 
     private static string Describe(int tolerance) => tolerance < 0
         ? $"the managers have no leader: for a quorum, {-tolerance} more must be running and reachable from "

@@ -26,6 +26,7 @@ internal sealed class LeadershipTracker
             StepDownCause.HigherTerm => "another manager has started an election",
             StepDownCause.NoQuorum => "a quorum of managers has not responded",
             StepDownCause.SlowDisk => "its disk has stalled, while those of the other managers have not",
+            StepDownCause.StalledCommit => "it has stopped committing, although a quorum can store its entries",
             StepDownCause.UnreadableSnapshot => "it cannot read its snapshot",
             StepDownCause.NoLongerVoter => "it was demoted or removed",
             StepDownCause.LostData => "its disk has lost data",

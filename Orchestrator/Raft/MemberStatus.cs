@@ -21,6 +21,9 @@ public sealed record MemberStatus
 
     public bool IsWriting { get; init; }
 
+    /// <inheritdoc cref="RaftCore.IsStalled"/>
+    public bool IsStalled { get; init; }
+
     /// <summary>The effective membership, which may be uncommitted.</summary>
     public required Membership Membership { get; init; }
 
@@ -42,6 +45,9 @@ public sealed record MemberStatus
     /// <summary>Empty unless this member lost acknowledged data. It must then be removed and join again.</summary>
     public string LostData { get; init; } = "";
 
+    /// <summary>Why this member counts as unreachable; otherwise empty.</summary>
+    public string Problem => LostData.Length == 0 && IsStalled ? "the manager's disk does not finish writes" : LostData;
+
     /// <summary>Null if there is no leader, or the leader is not in the known membership.</summary>
     public Member? LeaderMember => Membership.Find(Leader);
 
@@ -50,10 +56,14 @@ public sealed record MemberStatus
 }
 
 /// <param name="Match">the peer's last durable index; 0 unless this member is the leader</param>
-/// <param name="IsReachable">connected; on the leader, the peer also responded within the election timeout</param>
+/// <param name="IsReachable">connected and not stalled; on the leader, the peer also responded within the election
+/// timeout</param>
 /// <param name="Problem">why the peer is unreachable; otherwise empty</param>
 public sealed record PeerStatus(Member Member, ulong Match, bool IsReachable, string Problem)
 {
+    /// <summary>The peer counts as unreachable only because it stores no entries.</summary>
+    public bool IsStalled { get; init; }
+
     /// <inheritdoc cref="Transport.PeerLink.Format"/>
     public int Format { get; init; }
 }

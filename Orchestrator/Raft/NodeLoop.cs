@@ -49,7 +49,8 @@ internal sealed class NodeLoop
     /// <exception cref="LogException">the disk failed or an entry cannot be applied: end the process</exception>
     public async Task RunAsync(CancellationToken ct)
     {
-        await using var library = await LibraryCluster.StartAsync(_shared, _options.Directory);
+        await using var library =
+            await LibraryCluster.StartAsync(_shared, _options.Directory, _context.Dependencies.Logger);
         using var clock = new TickClock(_context.Time, _options.Tick, _context.Wake.Set);
         try
         {

@@ -66,6 +66,9 @@ internal sealed class NodeLoopContext
     public void SetApplied(ulong index) => Volatile.Write(ref _appliedIndex, index);
 
     /// <summary>The member is connected and, if this is the leader, responding. Call on the loop only.</summary>
-    public bool IsReachable(MemberId member) => member == Self || (Transport.LinkTo(member).IsUp
+    public bool IsResponding(MemberId member) => member == Self || (Transport.LinkTo(member).IsUp
         && (Core.Role != RaftRole.Leader || Core.Progress.Any(known => known.Id == member && known.IsActive)));
+
+    /// <summary>The member is responding, and stores entries. Call on the loop only.</summary>
+    public bool IsReachable(MemberId member) => IsResponding(member) && !Core.IsStalled(member);
 }

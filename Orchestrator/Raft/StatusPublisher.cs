@@ -8,6 +8,9 @@ internal sealed partial class StatusPublisher(NodeLoopContext context)
     private const string Unresponsive =
         "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";
 
+    private const string Stalled =
+        "the manager does not store changes: its disk or its daemon hangs, or the leader cannot reach it";
+
     private ImmutableArray<PeerStatus> _peers = [];
     private bool _hasLoggedLoss;
 
@@ -21,9 +24,13 @@ internal sealed partial class StatusPublisher(NodeLoopContext context)
                 continue;
             var link = context.Transport.LinkTo(member.Id);
             var known = context.Core.Progress.FirstOrDefault(peer => peer.Id == member.Id);
-            var isReachable = context.IsReachable(member.Id);
-            var problem = link.IsUp && !isReachable ? Unresponsive : link.Problem;
-            peers.Add(new PeerStatus(member, known.Match, isReachable, problem) { Format = link.Format });
+            var isResponding = context.IsResponding(member.Id);
+            var isStalled = isResponding && context.Core.IsStalled(member.Id);
+            var problem = link.IsUp && !isResponding ? Unresponsive : link.Problem;
+            peers.Add(new PeerStatus(member, known.Match, isResponding && !isStalled, isStalled ? Stalled : problem)
+            {
+                IsStalled = isStalled, Format = link.Format,
+            });
         }
         _peers = peers.ToImmutable();
     }
@@ -41,6 +48,7 @@ internal sealed partial class StatusPublisher(NodeLoopContext context)
             AppliedIndex = applied,
             LastIndex = core.LastPosition.Index,
             IsWriting = context.Disk.IsWriting,
+            IsStalled = core.IsStalled(context.Self),
             Membership = core.Membership,
             Committed = core.CommittedMembership,
             Format = context.Dependencies.Format,

@@ -62,6 +62,7 @@ public sealed class ManagerDeciderProperties
         });
         return new ManagerView
         {
+            Stored = ManagerViews.AllStored,
             Self = members[0].Id,
             Membership = new Membership { Incarnation = 7, Members = [.. members] },
             Nodes = nodes.ToSortedMap(node => node.Id.Value),

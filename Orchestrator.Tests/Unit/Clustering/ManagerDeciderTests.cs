@@ -50,6 +50,16 @@ public sealed class ManagerDeciderTests
             .And.Property(nameof(ManagerStep.Wait.Reason)).Contains("Bring the unreachable managers back"));
     }
 
+    [TestCase(2UL, "-2")]
+    [TestCase(1UL, "hand over, -1")]
+    public void A_voter_stays_until_a_quorum_of_the_others_has_stored_its_demotion(ulong demoted, string story)
+    {
+        var lagging = AllStored.SetItem(new MemberId(3), 0);
+        Assert.That(Story(Voters(1, 2, 3).Demoted(demoted) with { Stored = lagging }), Is.Empty);
+        Assert.That(Story(Voters(1, 2, 3, 4, 5).Demoted(demoted) with { Stored = lagging }), Is.EqualTo(story));
+        Assert.That(Story(Voters(1, 2, 3).Demoted(3) with { Stored = lagging }), Is.EqualTo("-3"));
+    }
+
     [Test]
     public void Unreachable_members_are_removed_first_to_keep_the_quorum() =>
         Assert.That(Story(Voters(1, 2, 3).Away(3).Demoted(2, 3)), Is.EqualTo("-3, -2"));

@@ -18,7 +18,12 @@ internal static class ManagerViews
         Nodes = ids.Select(id => Manager($"n{id}")).ToSortedMap(node => node.Id.Value),
         Reachable = [.. ids.Skip(1).Select(id => new MemberId(id))],
         CaughtUp = [.. ids.Skip(1).Select(id => new MemberId(id))],
+        Stored = AllStored,
     };
+
+    /// <summary>Every member has stored the nodes, whose version is 1.</summary>
+    public static ImmutableSortedDictionary<MemberId, ulong> AllStored =>
+        Enumerable.Range(1, 20).ToImmutableSortedDictionary(id => new MemberId((ulong)id), _ => 1UL);
 
     public static Node Manager(string id) => new()
     {

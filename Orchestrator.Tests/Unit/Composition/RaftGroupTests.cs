@@ -28,6 +28,13 @@ public sealed class RaftGroupTests
     }
 
     [Test]
+    public void A_member_whose_disk_is_stalled_does_not_count_itself()
+    {
+        var status = LocalManagerGroup.Of(Alone() with { IsStalled = true }, new ControlPlane().State);
+        Assert.That((status.FaultTolerance, status.Members.Single().Problem), Is.EqualTo((-1, "the manager's disk does not finish writes")));
+    }
+
+    [Test]
     public async Task A_learner_is_a_member_without_a_vote()
     {
         await using var group = await NodeGroup.StartAsync(1);

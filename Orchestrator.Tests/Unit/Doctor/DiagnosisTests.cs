@@ -61,6 +61,16 @@ public sealed class DiagnosisTests
     }
 
     [Test]
+    public void A_stalled_manager_is_an_error_that_points_to_its_disk()
+    {
+        var peer = Of(WithPeer(Peer("10.0.0.2:2377") with { IsReachable = false, IsStalled = true }), "link");
+        Assert.That((peer.Severity, peer.Summary),
+            Is.EqualTo((Severity.Error, "the manager at 10.0.0.2:2377 is connected, but does not store changes")));
+        var own = Of(Healthy with { Group = Healthy.Group! with { IsStalled = true } }, "log");
+        Assert.That((own.Severity, own.Summary), Is.EqualTo((Severity.Error, "the disk of this manager does not finish writes")));
+    }
+
+    [Test]
     public void A_one_way_partition_is_distinguished_from_a_full_one()
     {
         var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Probe = new PeerProbeResult(false, default, default) });

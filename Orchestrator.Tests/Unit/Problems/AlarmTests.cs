@@ -60,7 +60,7 @@ public sealed class AlarmTests : IDisposable
         _receiver.IsDown = false;
         await StepAsync(QuorumAlarm.Delay);
         await StepAsync(QuorumAlarm.Delay);
-        _host.Group.Status = FakeGroup.Of("m1", members);
+        _host.Group.Status = FakeGroup.Of("m1", [.. members.Select(member => member with { IsReachable = true })]);
         await StepAsync(TimeSpan.Zero);
         await StepAsync(TimeSpan.Zero);
         Assert.That(Received, Is.EqualTo(["swarmnet.problem.open", "swarmnet.problem.resolve"]));
@@ -72,6 +72,19 @@ public sealed class AlarmTests : IDisposable
             foreach (var alarm in alarms)
                 await alarm.StepAsync(default);
         }
+    }
+
+    [TestCase("m2", 1)]
+    [TestCase("m1", 0)] // a follower may only lack connections to the other followers
+    public async Task A_leader_reports_that_too_few_managers_store_changes(string leader, int events)
+    {
+        Assert.That((await CreateAsync("--event", "problem.*")).ExitCode, Is.Zero);
+        var alarm = new QuorumAlarm(Context, _host.Group, new("m2"), _ => Task.FromResult(_host.State));
+        _host.Group.Status = FakeGroup.Of(leader, [.. Enumerable.Range(1, 5).Select(number => FakeGroup.Member($"m{number}", number <= 2))]);
+        await alarm.StepAsync(default);
+        _clock.Advance(QuorumAlarm.Delay);
+        await alarm.StepAsync(default);
+        Assert.That(Received, Has.Length.EqualTo(events));
     }
 
     [Test]

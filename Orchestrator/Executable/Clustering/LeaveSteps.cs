@@ -7,6 +7,7 @@ using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Clustering;
@@ -21,8 +22,11 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
 
     private static readonly TimeSpan LeaveNetworksTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The time for the other managers to commit the removal.</summary>
+    /// <summary>The time for the other managers to commit the demotion.</summary>
     private static readonly TimeSpan StepDownTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time for the removal that follows. By default, the leader notices a hung disk sooner.</summary>
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The retry delay after an update conflict, or while there is no leader.</summary>
     private static readonly TimeSpan StepDownRetryDelay = TimeSpan.FromMilliseconds(200);
@@ -104,7 +108,7 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     public async Task StepDownAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
     {
         using var deadline = new Deadline(StepDownTimeout, context.Time, ct);
-        var why = "the other managers did not commit its removal in time";
+        var why = "the other managers did not commit its demotion in time";
         try
         {
             while (await TryDemoteAsync(manager, replica, deadline.Token) is { } problem)
@@ -112,11 +116,40 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
                 why = problem;
                 await Task.Delay(StepDownRetryDelay, context.Time, deadline.Token);
             }
-            await replica.WaitForRemovalAsync(deadline.Token);
+            why = "the other managers did not commit its removal in time";
+            using var removal = new Deadline(RemovalTimeout, context.Time, ct);
+            await AwaitRemovalAsync(manager, replica, removal.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             LogStaysMember(logger, why);
+        }
+    }
+
+    /// <summary>The demotion may be the first change that a hung disk fails to store. It is then taken back.</summary>
+    /// <exception cref="ApiException">the cluster would lose its quorum</exception>
+    private static async Task AwaitRemovalAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
+    {
+        var self = replica.Node.Status.Membership.Find(replica.Node.Status.Self)?.Node ?? "";
+        while (await replica.Node.WaitAsync(ManagerReplica.IsRemoved, StepDownRetryDelay, ct) == WaitResult.TimedOut)
+        {
+            // Without a leader, as during a transfer, the view of the other managers is not reliable.
+            if (manager.Group.Status.Leader is not null && manager.Store.Current.Node(new NodeId(self)) is { } row
+                && QuorumLossWithout(manager, row.Id) is { } refusal && await TryPromoteAsync(manager, row, ct))
+                throw refusal;
+        }
+    }
+
+    private static async Task<bool> TryPromoteAsync(ManagerContext manager, Node row, CancellationToken ct)
+    {
+        try
+        {
+            await SetRoleAsync(manager, row, NodeRole.Manager, ct);
+            return true;
+        }
+        catch (Exception e) when (e is ProposalException or ApiException)
+        {
+            return false;
         }
     }
 
@@ -130,10 +163,9 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
             var self = replica.Node.Status.Membership.Find(replica.Node.Status.Self)?.Node ?? "";
             if (manager.Store.Current.Node(new NodeId(self)) is not { } row)
                 return "it has not finished joining the group";
-            RequireQuorumWithout(manager, row.Id);
-            await NodeWrites.UpdateAsync(
-                manager, new NodeVersion(self, row.Meta.Version), row.Spec with { Role = NodeRole.Worker }, force: true,
-                ct);
+            if (QuorumLossWithout(manager, row.Id) is { } refusal)
+                throw refusal;
+            await SetRoleAsync(manager, row, NodeRole.Worker, ct);
             return null;
         }
         catch (Exception e) when (e is ProposalException or ApiException { Code: not ErrorCodes.InUse })
@@ -142,13 +174,18 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
         }
     }
 
-    private static void RequireQuorumWithout(ManagerContext manager, NodeId self)
+    private static Task SetRoleAsync(ManagerContext manager, Node row, NodeRole role, CancellationToken ct) =>
+        NodeWrites.UpdateAsync(
+            manager, new NodeVersion(row.Id.Value, row.Meta.Version), row.Spec with { Role = role }, force: true, ct);
+
+    private static ApiException? QuorumLossWithout(ManagerContext manager, NodeId self)
     {
         var voters = RemainingVoters.Of(manager.Group.Status, member => member.Node != self);
-        if (voters is { All: > 0, FaultTolerance: < 0 })
-            throw ApiException.Conflict($"the cluster would lose its quorum without this manager. {voters.Text}Bring "
+        return voters is { All: > 0, FaultTolerance: < 0 }
+            ? ApiException.Conflict($"the cluster would lose its quorum without this manager. {voters.Text}Bring "
                 + "the unreachable managers back, or first remove them: swarmnet node rm --force NODE",
-                ErrorCodes.InUse);
+                ErrorCodes.InUse)
+            : null;
     }
 
     /// <summary>For a node that was removed from the cluster. Never forces, because no user has requested it.</summary>

@@ -30,9 +30,9 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
         return new GroupMember(id, address, member.IsVoter, link.IsReachable, link.Problem) { Format = link.Format };
     }
 
-    /// <summary>A member that lost data counts as unreachable. Only that member itself knows of the loss.</summary>
+    /// <summary>This member counts itself as unreachable if it has lost data, or its disk is stalled.</summary>
     private static PeerStatus PeerStatusOf(MemberStatus view, Member member) => member.Id == view.Self
-        ? new PeerStatus(member, view.LastIndex, view.LostData.Length == 0, view.LostData) { Format = view.Format }
+        ? new PeerStatus(member, view.LastIndex, view.Problem.Length == 0, view.Problem) { Format = view.Format }
         : view.Peers.FirstOrDefault(peer => peer.Member.Id == member.Id)
             ?? new PeerStatus(member, 0, IsReachable: false, NotConnectedYet);
 }

@@ -143,9 +143,12 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     public async Task WaitForRemovalAsync(CancellationToken ct)
     {
         await foreach (var status in Node.WatchAsync(ct))
-            if (status.IsRemoved || status.Membership.Find(status.Self) is null)
+            if (IsRemoved(status))
                 return;
     }
+
+    public static bool IsRemoved(MemberStatus status) =>
+        status.IsRemoved || status.Membership.Find(status.Self) is null;
 
     /// <summary>Waits for a leader of a later term, which may be this manager. Null when Raft shuts down.</summary>
     public async Task<LeaderInfo?> NextLeaderAsync(ulong term, CancellationToken ct)

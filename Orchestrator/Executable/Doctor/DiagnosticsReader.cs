@@ -69,9 +69,11 @@ internal sealed class DiagnosticsReader(HostContext context, Func<ILogDisk> open
     {
         Voters = status.Membership.Members.Count(member => member.IsVoter),
         Reachable = status.Membership.Members.Count(member => member.IsVoter && (member.Id == status.Self
-            || status.Peers.Any(peer => peer.Member.Id == member.Id && peer.IsReachable))),
+            ? status.Problem.Length == 0
+            : status.Peers.Any(peer => peer.Member.Id == member.Id && peer.IsReachable))),
         HasLeader = !status.Leader.IsNone,
         LostData = status.LostData,
+        IsStalled = status.IsStalled,
         Peers = [.. await Task.WhenAll(status.Peers.Select(peer => PeerAsync(peer, status.Self, connector, ct)))],
     };
 
@@ -83,6 +85,7 @@ internal sealed class DiagnosticsReader(HostContext context, Func<ILogDisk> open
         {
             Address = peer.Member.Address,
             IsReachable = peer.IsReachable,
+            IsStalled = peer.IsStalled,
             Problem = peer.Problem,
             Probe = response is null
                 ? null

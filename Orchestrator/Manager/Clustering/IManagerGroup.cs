@@ -36,7 +36,7 @@ public sealed record GroupStatus
 
 /// <param name="Address">the advertised address, <c>ip:port</c></param>
 /// <param name="IsVoter">false for a learner, which does not count toward quorum</param>
-/// <param name="IsReachable">from this host; always true for this host itself</param>
+/// <param name="IsReachable">the member is reachable from this host, and stores entries</param>
 /// <param name="Problem">why the member is unreachable; empty when nothing is wrong</param>
 public sealed record GroupMember(NodeId Node, string Address, bool IsVoter, bool IsReachable, string Problem)
 {

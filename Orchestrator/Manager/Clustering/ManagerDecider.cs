@@ -13,7 +13,7 @@ internal static class ManagerDecider
 {
     private const string NoLongerManager = "its node is no longer a manager";
 
-    /// <summary>The next step; null when the membership is reconciled, or a learner has yet to catch up.</summary>
+    /// <summary>The next step; null when the membership is reconciled, or a member has yet to catch up.</summary>
     public static ManagerStep? Next(ManagerView view)
     {
         var undesired = view.Membership.Members.Where(member => !view.IsDesired(member)).ToArray();
@@ -26,9 +26,9 @@ internal static class ManagerDecider
         if (FirstPromotable(view) is { } learner)
             return new ManagerStep.Promote(learner);
         if (FirstRemovable(view, undesired.Where(member => member.Id != view.Self)) is { } voter)
-            return new ManagerStep.Remove(voter, NoLongerManager);
-        if (FirstRemovable(view, undesired) is not null) // only the leader is left
-            return new ManagerStep.TransferLeadership();
+            return view.IsDemotionStoredWithout(voter) ? new ManagerStep.Remove(voter, NoLongerManager) : null;
+        if (FirstRemovable(view, undesired) is { } leader) // only the leader is left
+            return view.IsDemotionStoredWithout(leader) ? new ManagerStep.TransferLeadership() : null;
         // A new cluster has a leader before it has its first node.
         if (undesired is [var blocked, ..] && !view.Nodes.IsEmpty)
             return new ManagerStep.Wait(BlockReason(view, blocked));
@@ -71,12 +71,17 @@ internal sealed record ManagerView
 
     public ImmutableSortedSet<MemberId> CaughtUp { get; init; } = [];
 
+    /// <summary>The last index that each peer has stored. The leader has stored all of <see cref="Nodes"/>.</summary>
+    public ImmutableSortedDictionary<MemberId, ulong> Stored { get; init; } =
+        ImmutableSortedDictionary<MemberId, ulong>.Empty;
+
     public static ManagerView Of(MemberStatus status, SortedMap<Node> nodes) => new()
     {
         Membership = status.Membership,
         Self = status.Self,
         Nodes = nodes,
         Reachable = [.. status.Peers.Where(peer => peer.IsReachable).Select(peer => peer.Member.Id)],
+        Stored = status.Peers.ToImmutableSortedDictionary(peer => peer.Member.Id, peer => peer.Match),
         CaughtUp =
         [
             .. status.Peers.Where(peer => peer.Match > 0 && peer.Match + MaxLagEntries >= status.LastIndex)
@@ -98,6 +103,15 @@ internal sealed record ManagerView
 
     /// <summary>How many more voters may fail once this member is removed; negative means loss of quorum.</summary>
     public int ToleranceWithout(Member member) => FaultTolerance.Of(Membership.Remove(member.Id), IsReachable);
+
+    /// <summary>A quorum of the other voters has stored the member's demotion, and so shown that its disks work. A disk
+    /// that has only just hung is not reported yet, and a removal that needs it could not be committed.</summary>
+    public bool IsDemotionStoredWithout(Member member)
+    {
+        var demotion = Nodes.GetValueOrDefault(member.Node)?.Meta.Version ?? 0;
+        return FaultTolerance.Of(Membership.Remove(member.Id), other =>
+            other.Id == Self || (IsReachable(other) && Stored.GetValueOrDefault(other.Id) >= demotion)) >= 0;
+    }
 }
 
 internal abstract record ManagerStep

@@ -30,7 +30,8 @@ internal static class NodeProblems
         var missing = group.Members.Where(member => member is { IsVoter: true, IsReachable: false })
             .Select(member => state.Node(member.Node)?.Description.Hostname ?? member.Address).ToArray();
         return new(ProblemKind.Quorum, "cluster", new(Severity.Error, "quorum",
-            $"a manager has no quorum: it reaches {group.ReachableVoters} of {group.Voters} managers, and no leader"
+            $"a manager has no quorum: it reaches {group.ReachableVoters} of {group.Voters} managers"
+            + (group.Leader is null ? ", and no leader" : " that store changes")
             + (missing.Length > 0 ? $" (unreachable: {string.Join(", ", missing)})" : ""),
             "the others are down, or this manager is cut off from them; without a quorum nothing can be changed, and "
             + "failed tasks are not replaced",
@@ -70,7 +71,7 @@ internal static class NodeProblems
         if (node.Spec.Role == NodeRole.Manager && group.FaultTolerance >= 0 && !canVote)
             yield return Problem.Of(ProblemKind.Manager, node, new(Severity.Warn, "managers",
                 $"manager {name} cannot vote",
-                member is { IsReachable: false } ? $"it is unreachable: {member.Problem}" : "it lacks the Raft log",
+                member is { IsReachable: false } ? $"it is unavailable: {member.Problem}" : "it lacks the Raft log",
                 $"run swarmnet doctor on it; to do without it, run swarmnet node demote {name}"));
         if (node.Description.RuntimeError is { Length: > 0 } error)
             yield return Problem.Of(ProblemKind.Engine, node, new(Severity.Warn, "engine",

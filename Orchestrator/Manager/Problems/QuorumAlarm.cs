@@ -40,7 +40,9 @@ internal sealed class QuorumAlarm(
     internal async Task StepAsync(CancellationToken ct)
     {
         var (status, now) = (group.Status, context.Time.GetUtcNow());
-        if (status.Leader is not null)
+        // A leader stays in place while a quorum answers its heartbeats, even if too few managers can store changes.
+        var leadsWithoutQuorum = status.Leader == self && status.FaultTolerance < 0;
+        if (status.Leader is not null && !leadsWithoutQuorum)
         {
             (_lostAt, _hasEnded) = (null, true);
             await ResolveAsync(now, ct);
@@ -48,7 +50,7 @@ internal sealed class QuorumAlarm(
         }
         _lostAt ??= now;
         // Among the managers that can reach each other, the one with the lowest id reports.
-        var isReporter = !status.Members.Any(member =>
+        var isReporter = leadsWithoutQuorum || !status.Members.Any(member =>
             member is { IsVoter: true, IsReachable: true } && string.CompareOrdinal(member.Node.Value, self.Value) < 0);
         if (now - _lostAt < Delay || !isReporter || status.MemberOf(self) is not { IsVoter: true })
             return;

@@ -27,6 +27,7 @@ internal sealed class FollowerState(RaftState state)
             return null;
         ResetOnNewTerm();
         state.BecomeFollower(append.From);
+        state.Stalled = append.Stalled;
         _round = Math.Max(_round, append.ReadRound);
         if (state.Disk.IsInstalling) // a snapshot is about to replace the log, so the entries are ignored
         {

@@ -25,6 +25,9 @@ internal sealed class LeaderState
     /// <summary>Ticks for which this leader's current disk write has lagged behind the commit index.</summary>
     private int _diskLagTicks;
 
+    /// <summary>Ticks for which the next commit has depended on the library alone.</summary>
+    private int _libraryWaitTicks;
+
     public LeaderState(RaftState state)
     {
         _state = state;
@@ -47,6 +50,9 @@ internal sealed class LeaderState
     /// <summary>The latest round number. Followers echo it, which proves contact after the round began. A round
     /// begins to confirm reads (ReadIndex), or to confirm that a removed member has seen its removal commit.</summary>
     private ulong Round => _replication.ReadRound;
+
+    /// <summary>The lowest index that can be committed next.</summary>
+    private ulong NextCommit => Math.Max(_state.Commit + 1, _termNoOpIndex);
 
     private bool HasCommittedInTerm => _state.Commit >= _termNoOpIndex;
 
@@ -82,16 +88,20 @@ internal sealed class LeaderState
         if (heartbeat)
             _ticksSinceHeartbeat = 0;
         _replication.Tick(heartbeat, isHostUp);
+        _table.Tick();
         _transfer.Tick();
         _removals.Tick();
         // The disk lags only if followers have written first. If all disks are slow, another leader would be no faster.
         if (_state.Commit > _state.Log.Durable)
             _diskLagTicks++;
+        _libraryWaitTicks = CouldCommit() ? _libraryWaitTicks + 1 : 0;
         // The library checks the quorum, but counts a leader that is removing itself as a voter.
         if (!_state.IsVoter && _table.QuorumValue(0, static peer => peer.IsSilent ? 0UL : 1) == 0)
             _state.StepDown(StepDownCause.NoQuorum);
         else if (_diskLagTicks >= ElectionTicks + _state.Options.GraceTicks)
             TransferAndStepDown(StepDownCause.SlowDisk);
+        else if (_libraryWaitTicks >= _state.Options.CommitTimeoutTicks)
+            TransferAndStepDown(StepDownCause.StalledCommit);
     }
 
     /// <summary>Sends everything that has accumulated since the previous call.</summary>
@@ -142,7 +152,7 @@ internal sealed class LeaderState
         if (to == _state.Self)
             return ProposeResult.Accepted;
         var progress = to.IsNone ? _table.BestVoter(ElectionTicks) : _table.FindVoter(to);
-        if (progress is null)
+        if (progress is null || _table.IsStalled(progress))
             return ProposeResult.NotAllowed;
         _transfer.Begin(progress);
         return ProposeResult.Accepted;
@@ -155,7 +165,10 @@ internal sealed class LeaderState
         if (_table.Find(reply.From) is not { } progress)
             return;
         progress.OnReply(Math.Min(reply.ReadRound, Round));
+        var wasBehind = progress.Match < NextCommit;
         var hasAdvanced = _replication.OnReply(progress, reply);
+        if (hasAdvanced && wasBehind && _table.FindVoter(reply.From) is not null)
+            _libraryWaitTicks = 0; // the library is bringing a voter up to date
         _transfer.Advance();
         _removals.OnReply(progress);
         ConfirmReads();
@@ -224,12 +237,18 @@ internal sealed class LeaderState
         _uncommittedBytes -= _state.Log.SizeBetween(_state.Commit, quorumIndex);
         Invariant.Require(_uncommittedBytes >= 0, "what is committed was counted when it came"); // counted by Append
         _state.CommitTo(quorumIndex);
+        _libraryWaitTicks = 0;
         // A removed member that echoes a later round has learned that its removal is committed.
         if (_removals.IsAnyCommittedBy(quorumIndex))
             _removals.OnCommitted(++_replication.ReadRound);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
             TransferAndStepDown(StepDownCause.NoLongerVoter);
     }
+
+    /// <summary>Each member of a quorum has stored the next entry to commit, or is waiting to be sent it.</summary>
+    private bool CouldCommit() => NextCommit <= _state.Log.Last.Index && _table.QuorumValue(
+        _state.Log.Durable >= NextCommit ? 1UL : 0,
+        peer => peer.Match >= NextCommit || _replication.NeedsRound(peer) ? 1UL : 0) == 1;
 
     /// <summary>Sends the final commit index, transfers leadership to the best voter, and steps down.</summary>
     private void TransferAndStepDown(StepDownCause cause)
@@ -254,7 +273,7 @@ internal sealed class LeaderState
     private bool IsCaughtUp(MemberId id)
     {
         if (_table.Find(id) is not { NeedsSnapshot: false, Match: > 0 } progress
-            || progress.TicksSinceReply >= ElectionTicks)
+            || progress.TicksSinceReply >= ElectionTicks || _table.IsStalled(progress))
             return false;
         var last = _state.Log.Last.Index;
         return progress.Match >= _state.Log.Base.Index

@@ -29,6 +29,9 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
         /// <summary>The index that the receiver acknowledged as durable in this term. If its log is shorter, it has
         /// lost data.</summary>
         public ulong Acknowledged { get; init; }
+
+        /// <inheritdoc cref="RaftState.Stalled"/>
+        public ImmutableArray<MemberId> Stalled { get; init; } = [];
     }
 
     /// <param name="Accepted">false: <see cref="Append.Previous"/> is not in the log</param>

@@ -27,7 +27,11 @@ internal sealed class ProgressTable(RaftState state)
         foreach (var member in membership.Members)
         {
             if (member.Id != state.Self && Find(member.Id) is null)
-                _members.Add(new ReplicationProgress(member.Id, state.Log.Last.Index + 1));
+                _members.Add(new ReplicationProgress(member.Id, state.Log.Last.Index + 1)
+                {
+                    // The verdict of the previous leader holds until the peer stores something.
+                    TicksWithoutProgress = state.Stalled.Contains(member.Id) ? state.Options.StallTicks : 0,
+                });
         }
         foreach (var progress in _members)
             progress.AwaitedIndex = state.Log.Last.Index; // every peer is notified as soon as the change commits
@@ -55,9 +59,25 @@ internal sealed class ProgressTable(RaftState state)
         return Quorum.MajorityValue(reached);
     }
 
-    /// <summary>The most up-to-date of the recently active voters.</summary>
-    public ReplicationProgress? BestVoter(int ticks) =>
-        _voters.Where(progress => progress.TicksSinceReply < ticks).MaxBy(progress => progress.Match);
+    /// <summary>The most up-to-date of the recently active voters that store entries.</summary>
+    public ReplicationProgress? BestVoter(int ticks) => _voters
+        .Where(progress => progress.TicksSinceReply < ticks && !IsStalled(progress)).MaxBy(progress => progress.Match);
+
+    public bool IsStalled(ReplicationProgress progress) => progress.TicksWithoutProgress >= state.Options.StallTicks;
+
+    /// <summary>Updates <see cref="RaftState.Stalled"/>.</summary>
+    public void Tick()
+    {
+        ImmutableArray<MemberId> stalled = state.Disk.IsStalled(state.Options.StallTicks) ? [state.Self] : [];
+        foreach (var progress in _members)
+        {
+            if (IsStalled(progress))
+                stalled = stalled.Add(progress.Id);
+            else if (progress.Match < state.Log.Last.Index)
+                progress.TicksWithoutProgress++;
+        }
+        state.Stalled = stalled;
+    }
 
     public ReplicationProgress? FindVoter(MemberId id) => _voters.FirstOrDefault(progress => progress.Id == id);
 }

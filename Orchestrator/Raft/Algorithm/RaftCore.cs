@@ -66,6 +66,12 @@ internal sealed class RaftCore
     /// <inheritdoc cref="RaftState.DiskIsStalled"/>
     public bool DiskIsStalled => _state.DiskIsStalled;
 
+    /// <summary>The member has stored nothing for <see cref="RaftOptions.StallTicks"/>, although it may answer
+    /// heartbeats. This member knows that of its own disk, and of a peer only while there is a leader.</summary>
+    public bool IsStalled(MemberId member) => member == _state.Self
+        ? _state.Disk.IsStalled(_state.Options.StallTicks)
+        : !_state.Leader.IsNone && _state.Stalled.Contains(member);
+
     public void Tick() => Tick(static _ => false);
 
     /// <param name="isHostUp">whether a peer's kernel still acknowledges packets. A silent peer is then only busy, and

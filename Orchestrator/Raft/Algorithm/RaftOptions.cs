@@ -19,6 +19,14 @@ internal sealed record RaftOptions
     /// of exclusive tasks expire.</summary>
     public int GraceTicks => 3 * ElectionTicks;
 
+    /// <summary>A member that stores nothing for this long, although it has something to store, is reported as stalled.
+    /// It is far longer than a flush on a saturated host.</summary>
+    public int StallTicks => 15 * ElectionTicks;
+
+    /// <summary>How long a leader waits for the library to commit. Less than <see cref="StallTicks"/>, so that the
+    /// followers are not blamed for entries that were never sent to them.</summary>
+    public int CommitTimeoutTicks => 10 * ElectionTicks;
+
     public int MaxEntryBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>An append takes no more entries once it reaches this size. One entry always fits.</summary>

@@ -46,6 +46,9 @@ internal sealed class RaftState
 
     public StepDownCause LastStepDown { get; private set; }
 
+    /// <summary>The members that store no entries, as the latest leader has found. No quorum depends on it.</summary>
+    public ImmutableArray<MemberId> Stalled { get; set; } = [];
+
     public ulong Commit { get; private set; }
     public ulong Applied { get; private set; }
 

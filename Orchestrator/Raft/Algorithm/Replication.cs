@@ -109,7 +109,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         progress is { InFlight: null, NeedsSnapshot: false } && progress.Next <= state.Log.Last.Index;
 
     /// <summary>The library learns nothing about a silent peer, so further rounds would repeat without end.</summary>
-    private bool NeedsRound(ReplicationProgress progress) =>
+    public bool NeedsRound(ReplicationProgress progress) =>
         !progress.IsSilent && IsReadyForEntries(progress) && state.Members.Effective.IsVoter(progress.Id);
 
     /// <returns>null if the entries were sent, so that the peer's reply decides</returns>
@@ -164,7 +164,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         state.Outbox.Send(new Message.Append(
             state.Self, progress.Id, state.Term, previous, entries, state.Commit, ReadRound)
         {
-            Acknowledged = progress.Match,
+            Acknowledged = progress.Match, Stalled = state.Stalled,
         });
         // The peer commits only entries that this message shows it to have.
         progress.OnAppendSent(Math.Min(state.Commit, previous.Index + (ulong)entries.Length), ReadRound);

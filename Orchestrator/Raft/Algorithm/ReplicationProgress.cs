@@ -26,6 +26,9 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     /// <summary>The peer has not replied for an election timeout, nor in the grace period of a busy host.</summary>
     public bool IsSilent { get; set; }
 
+    /// <summary>Ticks for which the peer has lacked entries, and has stored neither one nor a snapshot chunk.</summary>
+    public int TicksWithoutProgress { get; set; }
+
     /// <summary>The latest heartbeat round that the peer acknowledged, which confirms reads (ReadIndex).</summary>
     public ulong AckedRound { get; private set; }
 
@@ -60,7 +63,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     {
         if (index <= Match)
             return false;
-        Match = index;
+        (Match, TicksWithoutProgress) = (index, 0);
         Next = Math.Max(Next, Match + 1);
         return true;
     }

@@ -67,7 +67,10 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
     {
         if (progress.Cursor is { Awaits: SnapshotAwaits.Reply } cursor && reply.Position == cursor.Position
             && reply.Next != cursor.Offset && reply.Next >= 0)
+        {
             progress.Cursor = new SnapshotCursor(cursor.Position, reply.Next, SnapshotAwaits.Nothing);
+            progress.TicksWithoutProgress = 0;
+        }
     }
 
     /// <summary>The last index that the peer has or will have; null if its snapshot is not chosen yet.</summary>

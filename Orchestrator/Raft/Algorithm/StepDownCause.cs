@@ -5,6 +5,7 @@ internal enum StepDownCause
     HigherTerm,
     NoQuorum,
     SlowDisk,
+    StalledCommit,
     UnreadableSnapshot,
     NoLongerVoter,
     LostData,

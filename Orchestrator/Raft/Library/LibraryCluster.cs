@@ -1,5 +1,6 @@
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
+using Microsoft.Extensions.Logging;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Library;
@@ -14,15 +15,17 @@ internal sealed class LibraryCluster : RaftCluster<LibraryMember>
     /// <summary>When the library last heard from a leader, or was one. A timestamp of the system's clock.</summary>
     private long _leaderSeenAt;
 
-    private LibraryCluster(SharedCore shared, LibraryLog log)
-        : base(new Settings()) => (_shared, _log) = (shared, log);
+    private LibraryCluster(SharedCore shared, LibraryLog log, ILogger logger)
+        : base(new Settings()) => (_shared, _log, Logger) = (shared, log, new LibraryLogger(logger));
+
+    protected override ILogger Logger { get; }
 
     /// <param name="directory">the log's</param>
     /// <exception cref="Log.LogException">the directory cannot be written</exception>
-    public static async Task<LibraryCluster> StartAsync(SharedCore shared, string directory)
+    public static async Task<LibraryCluster> StartAsync(SharedCore shared, string directory, ILogger logger)
     {
         var log = await LibraryLog.CreateAsync(shared, directory);
-        var cluster = new LibraryCluster(shared, log) { AuditTrail = log };
+        var cluster = new LibraryCluster(shared, log, logger) { AuditTrail = log };
         shared.StartRound = cluster.StartRound;
         cluster.LeaderChanged += (_, leader) => cluster.WatchLeadership(leader);
         // It starts without members, because a single one would lead without a new term.
@@ -35,7 +38,7 @@ internal sealed class LibraryCluster : RaftCluster<LibraryMember>
     /// <exception cref="System.Diagnostics.UnreachableException">the library has failed</exception>
     public async ValueTask FollowCoreAsync()
     {
-        _ = ConsensusToken; // throws after a failure, which the library reports in no other way
+        _ = ConsensusToken; // throws after a failed change of state; the core notices failed rounds
         var (membership, mustStepDown) = _shared.Read(core => (core.Membership, TakeStepDown(core.Role)));
         if (mustStepDown)
         {

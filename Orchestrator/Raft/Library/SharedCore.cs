@@ -19,10 +19,19 @@ internal sealed class SharedCore(RaftCore core, MemberId self, IPeerTransport tr
 
     public MemberId Self => self;
 
+    /// <summary>An exception is rethrown by the loop, as for <see cref="Call"/>.</summary>
     public T Read<T>(Func<RaftCore, T> read)
     {
-        lock (Lock)
-            return read(core);
+        try
+        {
+            lock (Lock)
+                return read(core);
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+            throw;
+        }
     }
 
     /// <summary>Runs a call of the library. The library would swallow an exception, so the loop rethrows it.</summary>
@@ -38,8 +47,7 @@ internal sealed class SharedCore(RaftCore core, MemberId self, IPeerTransport tr
             }
             catch (Exception e)
             {
-                _failure ??= ExceptionDispatchInfo.Capture(e);
-                wake();
+                Fail(e);
                 throw;
             }
             Send(core.TakeMessages());
@@ -75,6 +83,12 @@ internal sealed class SharedCore(RaftCore core, MemberId self, IPeerTransport tr
         if (isRoundDue)
             StartRound();
         return ready;
+    }
+
+    private void Fail(Exception e)
+    {
+        _failure ??= ExceptionDispatchInfo.Capture(e);
+        wake();
     }
 
     /// <summary>A removed member stays connected until its removal commits, which may need its vote.</summary>

@@ -32,6 +32,7 @@ internal static class PeerCodec
             {
                 Kind = PeerFrameKind.Append, Entries = [.. append.Entries.Select(ToEntry)], Commit = append.Commit,
                 ReadRound = append.ReadRound, Acknowledged = append.Acknowledged,
+                Stalled = ImmutableArray.CreateRange(append.Stalled, static member => member.Value),
             },
             Message.AppendReply reply => At(frame, reply.Match) with
             {
@@ -81,6 +82,7 @@ internal static class PeerCodec
                 from, to, term, position, EntriesOf(frame), frame.Commit, frame.ReadRound)
             {
                 Acknowledged = frame.Acknowledged,
+                Stalled = ImmutableArray.CreateRange(frame.Stalled, static id => new MemberId(id)),
             },
             PeerFrameKind.AppendReply => new Message.AppendReply(
                 from, to, term, frame.Flag, position, frame.ReadRound) { Rejected = frame.Rejected },

@@ -71,6 +71,8 @@ public sealed record PeerFrame
     [Key(14)] public int Reason { get; init; }
 
     [Key(15)] public ulong Acknowledged { get; init; } // the index that the receiver has confirmed as durable
+
+    [Key(16)] public ImmutableArray<ulong> Stalled { get; init; } = []; // member ids
 }
 
 /// <summary>A log entry. Its index follows from its position in the frame.</summary>

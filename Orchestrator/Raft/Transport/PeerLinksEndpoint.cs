@@ -35,7 +35,8 @@ public static class PeerLinksEndpoint
         var links = new PeerLinks
         {
             Now = time.GetUtcNow(),
-            Reached = [.. status.Peers.Where(peer => peer.IsReachable).Select(peer => peer.Member.Id.Value)],
+            Reached =
+                [.. status.Peers.Where(peer => peer.IsReachable || peer.IsStalled).Select(one => one.Member.Id.Value)],
         };
         await context.Response.Body.WriteAsync(RecordSerializer.Serialize(links), context.RequestAborted);
     }

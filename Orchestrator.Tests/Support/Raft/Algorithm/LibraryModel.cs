@@ -10,6 +10,9 @@ internal sealed class LibraryModel(RaftCore core)
     private ModelLeader? _leader;
     private Poll? _poll;
 
+    /// <summary>The term in which the leader's rounds have ended, as after an exception in the library.</summary>
+    public ulong FailedTerm { get; set; }
+
     public void Step(Message message)
     {
         if (core.Step(message) is { } request)
@@ -27,7 +30,8 @@ internal sealed class LibraryModel(RaftCore core)
             _leader = null;
         else if (_leader?.Term != core.Term)
             _leader = new ModelLeader(core);
-        _leader?.Run();
+        if (core.Term != FailedTerm)
+            _leader?.Run();
         return core.TakeReady();
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Library;
 using Orchestrator.Raft.Transport;
@@ -21,7 +22,7 @@ internal sealed class OneOnLibrary : One, IPeerTransport
     {
         using var directory = new TemporaryDirectory();
         _shared = new SharedCore(Core, Self, this, () => { });
-        _library = LibraryCluster.StartAsync(_shared, directory.Path).GetAwaiter().GetResult();
+        _library = LibraryCluster.StartAsync(_shared, directory.Path, NullLogger.Instance).GetAwaiter().GetResult();
     }
 
     public void Attach(MemberId self, ulong incarnation, int format, Action<MemberId> lost) => throw new NotSupportedException();

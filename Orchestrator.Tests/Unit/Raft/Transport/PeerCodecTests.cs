@@ -47,6 +47,14 @@ public sealed class PeerCodecTests
     }
 
     [Test]
+    public void A_heartbeat_carries_the_stalled_members()
+    {
+        var bytes = RecordSerializer.Serialize(PeerCodec.ToFrame(new Message.Append(From, To, 5, default, [], 8, 77) { Stalled = [To] }));
+        var read = (Message.Append)PeerCodec.ToMessage(RecordSerializer.Deserialize<PeerFrame>(bytes), From, To)!;
+        Assert.That(read.Stalled, Is.EqualTo([To]));
+    }
+
+    [Test]
     public void Every_kind_of_message_is_tried()
     {
         var kinds = typeof(Message).GetNestedTypes(System.Reflection.BindingFlags.NonPublic)

@@ -44,6 +44,10 @@ internal static class NodeListCommand
             foreach (var node in nodes.Where(node =>
                 node.Status is { State: "unknown" or "ready", Message.Length: > 0 }))
                 cli.Error.WriteLine($"{node.Description.Hostname}: {node.Status.Message}");
+        if (isDefaultTable) // a node that is not ready needs no further explanation
+            foreach (var node in nodes.Where(node => node is
+                { Status.State: "ready", ManagerStatus: { Reachability: "unreachable", Problem.Length: > 0 } }))
+                cli.Error.WriteLine($"{node.Description.Hostname}: {node.ManagerStatus!.Problem}");
         if (isDefaultTable && swarm.Quorum is { } quorum)
             cli.Error.WriteLine(QuorumLine.Of(quorum));
     }

@@ -7,7 +7,7 @@ import { nodeFilter, taskFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
 import { addressOf, link, remember, remembered } from './route.js';
 import { showsDeploy } from './server.js';
-import { Kinds, Recent, kindOf, lastFailures, nodeName, reasonOf, stateOfNode } from './states.js';
+import { Kinds, Recent, isFailedManager, kindOf, lastFailures, nodeName, reasonOf, stateOfNode } from './states.js';
 import { needsUsage, usage } from './usage.js';
 import { h, redraw } from './view.js';
 import { byName, bytes, count, cpus, fullMoment, imageOf, number } from './words.js';
@@ -145,6 +145,7 @@ export function mapView() {
                 null,
                 link(['nodes', node.ID], null, nodeName(node)),
                 node.ManagerStatus && badge(node.ManagerStatus.Leader ? 'leader' : 'manager'),
+                isFailedManager(node) && badge('unreachable', 'bad'),
                 state !== 'ready' && badge(state, state === 'down' || state === 'unknown' ? 'bad' : 'warn'),
                 h('span', { class: 'soft' }, count(cluster.reserved.get(node.ID)?.Tasks ?? 0, 'task')),
             ),

@@ -8,7 +8,7 @@ import { Growth, badge, facts, filterField, labelBadges, table } from './control
 import { nodeFilter } from './filter.js';
 import { link, remembered } from './route.js';
 import { can, now, read } from './server.js';
-import { nodeName, stateOfNode } from './states.js';
+import { isFailedManager, nodeName, stateOfNode } from './states.js';
 import { taskTable } from './tasktable.js';
 import { needsUsage, usage } from './usage.js';
 import { h } from './view.js';
@@ -17,6 +17,7 @@ import { byName, bytes, cpus, fullMoment } from './words.js';
 const Fresh = 5_000;
 
 function stateBadge(node) {
+    if (isFailedManager(node)) return badge('unreachable', 'bad');
     const state = stateOfNode(node);
     return badge(state, state === 'ready' ? 'good' : node.Status.State === 'ready' ? 'warn' : 'bad');
 }

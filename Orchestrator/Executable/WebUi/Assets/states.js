@@ -52,6 +52,10 @@ export function stateOfNode(node) {
     return { drain: 'drained', pause: 'paused' }[node.Spec.Availability] ?? 'ready';
 }
 
+/** The node runs tasks, but does not count for the quorum, as when its disk hangs. */
+export const isFailedManager = node =>
+    node.Status.State === 'ready' && node.ManagerStatus?.Reachability === 'unreachable';
+
 export function modeOf(service) {
     const mode = service.Spec.Mode ?? {};
     return mode.Global ? 'global' : mode.GlobalJob ? 'global job' : mode.ReplicatedJob ? 'job' : 'replicated';

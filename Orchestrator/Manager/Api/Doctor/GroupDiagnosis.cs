@@ -11,10 +11,15 @@ internal static class GroupDiagnosis
 
     private static readonly TimeSpan LargeSkew = TimeSpan.FromMinutes(5);
 
+    private static readonly Finding StalledDisk = new(Severity.Error, "log",
+        "the disk of this manager does not finish writes", "this manager stores no changes, and counts as failed",
+        "check the disk of the data directory, and the kernel's log: journalctl -k");
+
     public static IEnumerable<Finding> Of(GroupDiagnostics group) =>
     [
         OfQuorum(group),
         .. group.LostData.Length > 0 ? [OfLoss(group.LostData)] : (Finding[])[],
+        .. group.IsStalled ? [StalledDisk] : (Finding[])[],
         .. group.Peers.Select(OfPeer),
         .. group.Peers.Where(peer => peer.Probe is not null).Select(peer => OfClock(peer.Address, peer.Probe!)),
     ];
@@ -50,6 +55,10 @@ internal static class GroupDiagnosis
 
     private static Finding OfPeer(PeerDiagnostics peer)
     {
+        if (peer.IsStalled)
+            return new Finding(Severity.Error, "link",
+                $"the manager at {peer.Address} is connected, but does not store changes",
+                "that manager counts as failed", "check its disk, and run swarmnet doctor on it");
         if (!peer.IsReachable)
             return new Finding(Severity.Error, "link", $"the manager at {peer.Address} is unreachable from this host"
                 + (peer.Problem.Length > 0 ? $": {peer.Problem}" : ""),

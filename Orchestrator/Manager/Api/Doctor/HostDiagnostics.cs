@@ -88,6 +88,9 @@ public sealed record GroupDiagnostics
     /// <summary>Describes acknowledged data that this member lost; empty if none.</summary>
     public string LostData { get; init; } = "";
 
+    /// <summary>This member's disk does not finish a write of the log.</summary>
+    public bool IsStalled { get; init; }
+
     public ImmutableArray<PeerDiagnostics> Peers { get; init; } = [];
 }
 
@@ -96,6 +99,9 @@ public sealed record PeerDiagnostics
     public required string Address { get; init; }
 
     public bool IsReachable { get; init; }
+
+    /// <summary>The peer counts as unreachable only because it stores no entries.</summary>
+    public bool IsStalled { get; init; }
 
     /// <summary>Why the peer is unreachable; empty if unknown.</summary>
     public string Problem { get; init; } = "";
