@@ -374,7 +374,7 @@ public sealed class DeploymentOutcomeTests
     {
         static string Protected(string server) => $"{server}: {{image: '{server}:1'}}, web: {{image: web, deploy: {{labels: "
             + $"{{swarmnet.domain: a.test=80, swarmnet.domain.forward-auth: 'http://{server}:80/ok'}}}}}}";
-        string Server() => GatewayOptions.AuthAddressesOf(EffectiveSpecs.Of(Plane.State, State.ServiceNamed("shop_web")!).Spec.Labels).Single().Name;
+        string Server() => GatewayOptions.AuthAddressesOf(EffectiveSpecs.Of(Plane.State, State.ServiceNamed("shop_web")!).Labels).Single().Name;
         await DeployAsync(Protected("sso"));
         Run(20);
         _starting.Add("auth:1");
@@ -449,7 +449,7 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
-    public async Task An_automatic_rollback_gives_an_added_route_the_earlier_port()
+    public async Task An_automatic_rollback_restores_the_routes_and_ports_of_the_old_version()
     {
         await DeployAsync(Site("web", "web:1", "a.test=80"));
         Run(10);
@@ -457,7 +457,7 @@ public sealed class DeploymentOutcomeTests
         await DeployAsync(Site("web", "web:2", "a.test=90,a.test/api=90", action: "rollback"));
         Run(30);
         Assert.That(Outcomes, Is.EqualTo("Succeeded Failed"));
-        Assert.That(GatewayOptions.Domains.Of(State.ServiceNamed("shop_web")!.Spec).Select(route => route.Port), Is.EqualTo([80, 80]));
+        Assert.That(GatewayOptions.Domains.TextIn(State.ServiceNamed("shop_web")!.Spec), Is.EqualTo("a.test=80"));
     }
 
     [Test]
@@ -735,7 +735,7 @@ public sealed class DeploymentOutcomeTests
     private static string Site(string name, string image, string domains, string labels = "", string action = "pause") =>
         $"{name}: {{image: '{image}', deploy: {{update_config: {{failure_action: {action}}}, labels: {{swarmnet.domain: '{domains}', {labels}}}}}}}";
 
-    private ServiceSpec Served(string name) => EffectiveSpecs.Of(Plane.State, State.Service(_commands.IdOf(name))!).Spec;
+    private ServiceSpec Served(string name) => new BackendRouting(Plane.State, State.Service(_commands.IdOf(name))!).Union.Spec;
 
     private async Task StartSecondMigrationAsync()
     {

@@ -102,9 +102,9 @@ public sealed class DomainUpdateTests
         Assert.That(string.Join(' ', Ports().Order()), Is.EqualTo("81 81 82"));
     }
 
-    [TestCase("domain=a.test domain.port=81", "domain=a.test,b.test domain.port=82", "domain=a.test,b.test domain.port=81")]
+    [TestCase("domain=a.test domain.port=81", "domain=a.test,b.test domain.port=82", "domain=a.test domain.port=81")]
     [TestCase("domain=a.test=81", "domain=a.test=82", "domain=a.test=81")]
-    [TestCase("domain=a.test=81,b.test,c.test=81", "domain=d.test=83,B.test=82,a.test=82", "domain=d.test=83,b.test,a.test=81,c.test=81")]
+    [TestCase("domain=a.test=81,b.test,c.test=81", "domain=d.test=83,B.test=82,a.test=82", "domain=a.test=81,b.test,c.test=81")]
     [TestCase("", "domain=a.test allow-from=api", "")]
     [TestCase("domain=a.test domain.port=81", "", "domain=a.test domain.port=81")]
     [TestCase("", "domain=a.test http.retries=0 priority=1", "priority=1")]
@@ -114,6 +114,25 @@ public sealed class DomainUpdateTests
         Update(update, image: "app:2");
         FailUpdate();
         Assert.That(Service.Spec.Labels, Is.EqualTo(Labels(after)));
+    }
+
+    [Test]
+    public void An_automatic_rollback_removes_a_domain_that_the_old_version_never_had()
+    {
+        Start("", OnNetwork);
+        Update("domain=a.test=9000 priority=1", image: "app:2");
+        FailUpdate();
+        Assert.That(Service.Spec.Labels, Is.EqualTo(Labels("priority=1")));
+    }
+
+    [Test]
+    public void An_automatic_rollback_keeps_later_changes_of_the_routes_with_the_old_port()
+    {
+        Start("domain=a.test=81,b.test=81");
+        Update("domain=a.test=82,b.test=82", image: "app:2");
+        Update("domain=a.test=82,c.test=82", image: "app:2");
+        FailUpdate();
+        Assert.That(Service.Spec.Labels, Is.EqualTo(Labels("domain=a.test=81,c.test=81")));
     }
 
     [Test]
@@ -146,8 +165,8 @@ public sealed class DomainUpdateTests
     }
 
     [TestCase("", "allow-from=api bandwidth-in=1mbit bandwidth-out=1mbit priority=1", "priority=1")]
-    [TestCase("domain=a.test allow-from=api", "allow-from=other", "domain=a.test allow-from=api")]
-    public void A_rollback_to_tasks_without_networks_restores_their_policy(string before, string update, string after)
+    [TestCase("domain=a.test allow-from=api", "allow-from=other", "domain=a.test allow-from=other")]
+    public void A_rollback_to_tasks_without_networks_keeps_only_a_policy_that_works_for_them(string before, string update, string after)
     {
         Start(before);
         _plane.UpdateService(_id, spec => OnNetwork(spec) with { Labels = Labels(update) });

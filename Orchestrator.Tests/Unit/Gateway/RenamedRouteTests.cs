@@ -6,7 +6,8 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Gateway;
 
-/// <summary>An update replaces the tasks, changes the domains and drops all access rules.</summary>
+/// <summary>An update replaces the tasks, changes the domains and drops all access rules. The union of all
+/// revisions is what a proxy of the previous release enforces.</summary>
 public sealed class RenamedRouteTests
 {
     private const string Login = "old.test basic-auth=users";
@@ -37,8 +38,8 @@ public sealed class RenamedRouteTests
         Assert.That(old, Has.Length.EqualTo(2));
 
         plane.UpdateService(id, spec => spec with { Labels = LabelsOf(after), Template = new() { Container = new() { Image = "web:2" } } });
-        var rolledBack = EarlierRouting.Restore(plane.State, plane.State.Revision(id, 1)!, plane.State.Service(id)!.Spec);
-        Assert.That(RuleIn(rolledBack), Is.EqualTo(rule), "after a rollback");
+        var rolledBack = DomainRollback.Adjust(plane.State, plane.State.Revision(id, 1)!, plane.State.Service(id)!.Spec);
+        Assert.That(rolledBack.Labels, Is.EqualTo(plane.State.Revision(id, 1)!.Spec.Labels), "after a rollback");
         for (var step = 0; step < 30; step++)
         {
             if (plane.Running(id).Any(task => task.Revision == old[0].Revision))
@@ -49,7 +50,7 @@ public sealed class RenamedRouteTests
         }
         Assert.That(RuleIn(Effective()), Is.Empty, "after the update");
 
-        ServiceSpec Effective() => EffectiveSpecs.Of(plane.State, plane.State.Service(id)!).Spec;
+        ServiceSpec Effective() => new BackendRouting(plane.State, plane.State.Service(id)!).Union.Spec;
 
         string RuleIn(ServiceSpec spec)
         {
@@ -95,7 +96,7 @@ public sealed class RenamedRouteTests
             }
         }
 
-        bool HasLogin() => RouteOverrides.LabelsAt(EffectiveSpecs.Of(plane.State, plane.State.Service(id)!).Spec, host, "")
+        bool HasLogin() => RouteOverrides.LabelsAt(new BackendRouting(plane.State, plane.State.Service(id)!).Union.Spec, host, "")
             .ContainsKey(GatewayOptions.BasicAuth.Label);
     }
 
@@ -111,7 +112,7 @@ public sealed class RenamedRouteTests
             plane.UpdateService(id, spec => spec with { Labels = LabelsOf("old.test"), Template = template });
             plane.Settle();
             Assert.That(plane.Running(id).Select(task => task.Id).Intersect(old), Is.Not.Empty);
-            Assert.That(GatewayOptions.AllowedClients.IsSet(EffectiveSpecs.Of(plane.State, plane.State.Service(id)!).Spec), $"update {attempt}");
+            Assert.That(GatewayOptions.AllowedClients.IsSet(new BackendRouting(plane.State, plane.State.Service(id)!).Union.Spec), $"update {attempt}");
         }
 
         for (var step = 0; step < 10; step++)

@@ -78,13 +78,6 @@ internal sealed class RouteRollbackTests : RouteFixture
     }
 
     [Test]
-    public async Task A_release_that_changes_the_stripped_prefix_warns_about_the_old_tasks()
-    {
-        await SucceedAsync(Create("api", "--domain a.test/api"));
-        Assert.That((await SucceedAsync(Update("api", $"{Release} --domain-strip-prefix"))).Error, Does.Contain("also applies to the old tasks"));
-    }
-
-    [Test]
     public async Task A_route_that_is_moving_warns_about_its_maintenance_page_and_new_rules()
     {
         await DeployAsync("web");

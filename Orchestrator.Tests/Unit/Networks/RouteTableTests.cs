@@ -121,7 +121,7 @@ public sealed class RouteTableTests
         var sent = new SessionNetworks().Next(before.After(plane.State), plane.State.Node(new("three"))!)!.Tasks;
         Assert.That(
             sent.Select(task => string.Join(' ', task.Ports.Select(port => $"{port.Published}:{port.Target}"))),
-            Is.EqualTo(new[] { "80:8080 83:0", "" }));
+            Is.EqualTo(new[] { "80:8080 82:0 83:0", "81:0" }));
 
         void Publish(params PortConfig[] ports) => plane.UpdateService(
             shop, spec => spec with { Endpoint = new EndpointSpec { Ports = [.. ports] } }, template: true);

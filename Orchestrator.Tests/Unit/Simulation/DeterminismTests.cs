@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "76036366f9bcfea499036b56216159b12c8d2b2c70cb5b2192c8f0f09d9abfd8";
+    private const string Fingerprint = "dcfe2d5624b3afe75665349ceb3d212b194784b44651d41b7fa4755789e3f0c4";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -17,14 +17,14 @@ internal static class AbandonedUpdates
     /// <summary>The last revision before each such update, oldest first. No later revision may be pruned.</summary>
     public static IEnumerable<ServiceRevision> RevisionsWithKeptRules(StateSnapshot state, Service service)
     {
-        if (!GatewayOptions.Domains.IsSet(service.Spec))
-            yield break;
         var revisions = state.RevisionsOf(service.Id).ToList();
         // A pruned revision may have removed a rule on purpose, so only the history after the last gap counts.
         revisions = [.. revisions.Where((item, at) => item.Number + (ulong)(revisions.Count - at) > service.Revision)];
         for (var index = 0; index + 2 < revisions.Count; index++)
         {
             var earlier = revisions[index].Spec;
+            if (!AccessRules.Of(earlier).Any())
+                continue;
             var returnIndex = revisions.FindIndex(
                 index + 1, next => TemplateIdentity.AreSameVersion(earlier, next.Spec));
             if (returnIndex <= index + 1)
@@ -39,6 +39,8 @@ internal static class AbandonedUpdates
 
     private static bool HasRulesOf(ServiceSpec earlier, ServiceSpec later)
     {
+        if (!GatewayOptions.Domains.IsSet(later))
+            return false;
         var rules = RouteLabels.WithRoutes(RenamedRoutes.ExtendRules(earlier, later), GatewayOptions.Domains.Of(later));
         return ReferenceEquals(later, AccessRules.KeepRemoved(later, rules));
     }

@@ -14,6 +14,12 @@ public static class AccessRules
 
     private static readonly ServiceOption[] Logins = [GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
+    /// <summary>The spec's rules. Those for the whole service have neither a host nor a path.</summary>
+    public static IEnumerable<RouteOverride> Of(ServiceSpec spec) => AccessOptions
+        .Select(option => new RouteOverride("", "", option, option.TextIn(spec)))
+        .Concat(RouteOptions.Overrides.Of(spec).Where(item => AccessOptions.Contains(item.Option)))
+        .Where(rule => rule.Text is not null);
+
     /// <summary>Whether the spec decides on a rule for the path: it has the rule, another kind of login instead, or an
     /// override such as <c>no-basic-auth</c>.</summary>
     public static bool IsStated(ServiceSpec spec, string host, string path, ServiceOption rule)

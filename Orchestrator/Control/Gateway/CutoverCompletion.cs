@@ -59,7 +59,11 @@ internal static class CutoverCompletion
         var (state, cleared) = (context.State, service with { FormerRoutes = null });
         if (former.Routes.IsEmpty || !former.Routes.All(route => RouteCutovers.IsOrphaned(state, service, route)))
             return [Change.Update(cleared)];
-        var restored = cleared with { Spec = RouteCutovers.EffectiveSpec(state, service) };
+        // The tasks may have changed their port since the routes began to move.
+        var spec = RouteLabels.WithOptionsOf(
+            new BackendRouting(state, service).SpecOf(service.TemplateRevision),
+            RouteCutovers.EffectiveSpec(state, service), [GatewayOptions.Domains, .. RevisionRouting.ProgramOptions]);
+        var restored = cleared with { Spec = spec };
         return RouteAdmission.Check(state, restored) is null
             ? [.. Revisions.AddNext(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
             : [Change.Update(cleared)];

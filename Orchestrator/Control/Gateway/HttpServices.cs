@@ -1,5 +1,6 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Traffic;
+using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Gateway;
 
@@ -14,7 +15,7 @@ public static class HttpServices
         var isAuthServer = AuthServers.IsServer(state, service.Id);
         if (!GatewayRules.UsesProxy(spec) && !isAuthServer)
             return null;
-        var (rate, needsScopes) = (HttpOptions.RateLimit.Of(spec), RouteOptions.NeedsScopes(spec));
+        var (rate, routing) = (HttpOptions.RateLimit.Of(spec), RoutingOf(state, service, []));
         return new HttpService
         {
             Routes = RoutesOf(state, service),
@@ -29,9 +30,8 @@ public static class HttpServices
                 EjectAfter = HttpOptions.EjectAfter.Of(spec),
                 EjectFor = HttpOptions.EjectFor.Of(spec),
             },
-            // This policy applies where no scope does, as with an invalid label. It must then deny all requests.
-            Gateway = needsScopes ? GatewayPolicy.Closed : PolicyOf(state, service, spec),
-            Scopes = needsScopes ? ScopesOf(state, service) : [],
+            Gateway = routing.Gateway,
+            Scopes = routing.Scopes,
             Pages =
                 [.. DomainPages.Of(state, spec).Select(c => new GatewayPage { Config = c.Name, Html = c.Data })],
             IsAuthServer = isAuthServer,
@@ -39,6 +39,21 @@ public static class HttpServices
             LogsRequests = HttpOptions.AccessLog.Of(spec),
             Hold = ActivationOptions.HoldPolicyOf(spec, PlannedOutages.Interrupts(state, service)), // request queueing
         };
+    }
+
+    /// <inheritdoc cref="HttpService.Revisions"/>
+    public static ImmutableArray<RevisionRoutes> RevisionsOf(StateSnapshot state, BackendRouting routing)
+    {
+        if (routing.Revisions.IsEmpty)
+            return [];
+        var newest = RoutingOf(state, routing.Union with { Spec = routing.Newest }, routing.NewestRoutes);
+        var others = (
+            from revision in routing.Revisions
+            let service = routing.Union with { Spec = revision.Spec }
+            let own = RoutingOf(state, service, [.. GatewayOptions.RoutesOf(revision.Spec)])
+            where !Canonical.Same(own, newest)
+            select own with { Revision = revision.Number }).ToList();
+        return others.Count == 0 ? [] : [newest, .. others];
     }
 
     public static ImmutableArray<HttpRoute> RoutesOf(StateSnapshot state, Service service) =>
@@ -59,6 +74,12 @@ public static class HttpServices
             return null;
         }
     }
+
+    private static RevisionRoutes RoutingOf(StateSnapshot state, Service service, ImmutableArray<HttpRoute> routes) =>
+        RouteOptions.NeedsScopes(service.Spec)
+            // The policy applies where no scope does, as with an invalid label. It must then deny all requests.
+            ? new() { Routes = routes, Gateway = GatewayPolicy.Closed, Scopes = ScopesOf(state, service) }
+            : new() { Routes = routes, Gateway = PolicyOf(state, service, service.Spec) };
 
     /// <returns>empty if a label is invalid, which is possible in older records</returns>
     private static ImmutableArray<RouteScope> ScopesOf(StateSnapshot state, Service service)

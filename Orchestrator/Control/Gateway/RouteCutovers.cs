@@ -12,7 +12,7 @@ public static class RouteCutovers
     /// <summary>Before step 1: frees the routes of a service that is to be pruned, if another one needs them.</summary>
     public static IEnumerable<Change> Release(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        var next = service with { Spec = service.Spec with { Labels = WithoutDomainLabels(service.Spec) } };
+        var next = service with { Spec = RouteLabels.WithoutDomains(service.Spec) };
         return Revisions.AddNext(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
 
@@ -31,7 +31,7 @@ public static class RouteCutovers
         if (stillServed.Count == 0 && !CoversPendingRoute(state, former)) // all traffic has been handed over
             return RouteLabels.WithRoutes(spec, ownRoutes);
 
-        var withFormerOptions = spec with { Labels = WithoutDomainLabels(spec).SetItems(former.Labels) };
+        var withFormerOptions = spec with { Labels = RouteLabels.WithoutDomains(spec).Labels.SetItems(former.Labels) };
         if (!GatewayOptions.Domains.IsSet(spec)) // it serves only former routes, so their options apply in full
             return RouteLabels.WithRoutes(withFormerOptions, stillServed);
         // The new options apply, but the access rules that they remove still protect the traffic until the cutover.
@@ -52,7 +52,4 @@ public static class RouteCutovers
     /// own. For example, its example.com covers a pending example.com/api.</summary>
     internal static bool CoversPendingRoute(StateSnapshot state, FormerRoutes former) =>
         former.Covered.Any(name => RouteNames.OwnerOf(state, name)?.PendingRoutes.Contains(name) == true);
-
-    private static ImmutableSortedDictionary<string, string> WithoutDomainLabels(ServiceSpec spec) =>
-        spec.Labels.RemoveRange(RouteLabels.OfDomains(spec).Keys);
 }

@@ -16,6 +16,24 @@ internal static class RouteLabels
             .SetItems(source.Labels.Where(label => isSelected(label.Key))),
     };
 
+    /// <summary>Replaces the options with those of the source, also their values for single hosts and paths.</summary>
+    public static ServiceSpec WithOptionsOf(ServiceSpec source, ServiceSpec spec, ServiceOption[] options)
+    {
+        var (own, copied) = (RouteOptions.Overrides.Of(spec), RouteOptions.Overrides.Of(source).Where(IsCopied));
+        spec = options.Aggregate(spec, (next, option) => WithOption(next, option, option.TextIn(source)));
+        return own.Where(IsCopied).SequenceEqual(copied)
+            ? spec
+            : RouteOverrides.WithItems(spec, own.RemoveAll(IsCopied).Concat(copied));
+
+        bool IsCopied(RouteOverride item) => options.Contains(item.Option);
+    }
+
+    public static ServiceSpec WithoutDomains(ServiceSpec spec) =>
+        spec with { Labels = spec.Labels.RemoveRange(OfDomains(spec).Keys) };
+
+    public static bool HasOtherHosts(ServiceSpec spec, ServiceSpec than) => GatewayOptions.RoutesOf(spec)
+        .ExceptBy(GatewayOptions.RoutesOf(than).Select(route => route.Host), route => route.Host).Any();
+
     /// <summary>Replaces the domains and redirects, and drops the per-route options that no longer apply.</summary>
     public static ServiceSpec WithRoutes(ServiceSpec spec, IEnumerable<HttpRoute> routes)
     {

@@ -22,27 +22,20 @@ public static class TargetPorts
 
     public static int Of(StateSnapshot state, Service service, ServiceTask task)
     {
-        if (!HasRouteWithoutPort(service.Spec))
-            return 0;
         if (task.Revision != service.TemplateRevision)
-            return OfOutdatedTask(state, service, task);
-        var declared = Declared(service.Spec);
-        if (declared > 0)
-            return declared;
-        return task.Status.Detected is null ? LastKnown(state, service, task.Revision) : Detected(state, task);
+            service = service with { Spec = RevisionRouting.SpecOf(state, service.Id, task.Revision) };
+        return Infer(state, service, task);
     }
 
-    /// <summary>The update may have changed the program's port, so an old task's own spec and its detected port come
-    /// before the current spec. The last resort is the port of one of its old routes.</summary>
-    private static int OfOutdatedTask(StateSnapshot state, Service service, ServiceTask task)
+    /// <param name="own">the service with the spec of the task's revision</param>
+    public static int Infer(StateSnapshot state, Service own, ServiceTask task)
     {
-        var oldSpec = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision);
-        int[] byPriority =
-        [
-            Declared(oldSpec), Detected(state, task), Declared(service.Spec),
-            .. GatewayOptions.Domains.Of(oldSpec).Select(route => route.Port),
-        ];
-        return Array.Find(byPriority, port => port > 0);
+        if (!HasRouteWithoutPort(own.Spec))
+            return 0;
+        var declared = Declared(own.Spec);
+        if (declared > 0)
+            return declared;
+        return task.Status.Detected is null ? LastKnown(state, own, task.Revision) : Detected(state, task);
     }
 
     // 1. Declared ports

@@ -23,12 +23,13 @@ public static class PublishedPorts
             return true;
         var publishes = endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress);
         var hostPorts = publishes ? HostPortsOf(state, desired.Id) : [];
-        problem = FirstConflict(state, desired, hostPorts)?.Message;
+        var reserved = FormerPorts.ReservedAgainst(state, desired);
+        problem = FirstConflict(state, desired, hostPorts, reserved)?.Message;
         if (problem is not null)
             return false;
-        var taken = new HashSet<HostPort>(hostPorts.Keys);
+        var taken = new HashSet<HostPort>(hostPorts.Keys.Concat(reserved.Keys));
         taken.UnionWith(endpoint.Ports.Select(KeyOf));
-        var previous = state.Service(desired.Id)?.IngressPorts ?? [];
+        var previous = PreviousPorts(state, state.Service(desired.Id));
         foreach (var port in endpoint.Ports.Where(port => port.Mode == PublishMode.Ingress))
         {
             var number = port.Published != 0
@@ -44,13 +45,38 @@ public static class PublishedPorts
         return true;
     }
 
-    public static PortConflict? FindConflict(StateSnapshot state, Service desired) =>
-        FirstConflict(state.AllNamespaces, desired, HostPortsOf(state.AllNamespaces, desired.Id));
+    public static PortConflict? FindConflict(StateSnapshot state, Service desired)
+    {
+        state = state.AllNamespaces;
+        var reserved = FormerPorts.ReservedAgainst(state, desired);
+        return FirstConflict(state, desired, HostPortsOf(state, desired.Id), reserved);
+    }
 
     private static PortConflict? FirstConflict(
-        StateSnapshot state, Service desired, Dictionary<HostPort, Service> hostPorts) =>
-        desired.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, desired, port, hostPorts))
+        StateSnapshot state, Service desired, Dictionary<HostPort, Service> hostPorts,
+        Dictionary<HostPort, Service> reserved) =>
+        desired.Spec.Endpoint?.Ports
+            .Select(port => ConflictOf(state, desired, port, hostPorts) ?? ReservationOf(desired, port, reserved))
             .FirstOrDefault(conflict => conflict is not null);
+
+    private static PortConflict? ReservationOf(Service desired, PortConfig port, Dictionary<HostPort, Service> reserved)
+    {
+        if (!reserved.TryGetValue(KeyOf(port), out var holder))
+            return null;
+        var name = holder.Namespace == desired.Namespace
+            ? $"service '{holder.Spec.Name}'"
+            : "a service of another namespace";
+        return new(port, $"port '{port.Published}' is still in use by the old tasks of {name}: wait until its update "
+            + "has replaced them, or choose another port");
+    }
+
+    /// <summary>The rollback of an unfinished update returns to the numbers from before it.</summary>
+    private static ImmutableArray<PortConfig> PreviousPorts(StateSnapshot state, Service? service) => service switch
+    {
+        { UpdateStatus: { IsInProgress: true } or { IsPaused: true } } =>
+            [.. service.FormerDynamicPorts.Where(port => OwnerOf(state, port) is null), .. service.IngressPorts],
+        _ => service?.IngressPorts ?? [],
+    };
 
     /// <summary>Adds the number that this port had before to the taken ones; null if it had none.</summary>
     private static uint? TakePrevious(PortConfig port, ImmutableArray<PortConfig> previous, HashSet<HostPort> taken)

@@ -33,6 +33,7 @@ public static class ServiceAllocator
         {
             addresses = FormerNetworks.KeptAddresses(state, desired, stored.VirtualAddresses).AddRange(addresses);
             primary = FormerNetworks.KeptAddresses(state, desired, stored.PrimaryAddresses).AddRange(primary);
+            desired = desired with { FormerDynamicPorts = FormerPorts.DynamicAfter(state, stored, ports) };
         }
         service = desired with { VirtualAddresses = addresses, PrimaryAddresses = primary, IngressPorts = ports };
         return true;

@@ -106,7 +106,7 @@ public static class Revisions
             .Append(service.UpdateStatus?.From ?? 0)
             .Concat(service.Job?.Runs.Select(run => run.Revision) ?? [])
             .Concat(OneShotHistory.NeededRevisions(service))
-            .Concat(EffectiveSpecs.RevisionsWithRoutingInUse(context.State, service))
+            .Concat(BackendRouting.SourceRevisions(context.State, service))
             .ToHashSet();
         var firstNeeded = AbandonedUpdates.RevisionsWithKeptRules(context.State, service).FirstOrDefault()?.Number;
         var unused = stored.SkipLast(MinKeptRevisions).TakeWhile(revision => revision.Number != firstNeeded)

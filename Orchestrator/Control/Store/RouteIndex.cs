@@ -69,6 +69,10 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
             .Select(pair => findObject(Table.Services, pair.Value) ?? findObject(Table.Standalones, pair.Value)!)
             .Where(publisher => GatewayPorts.CollisionOf(publisher, gateway) > 0);
 
+    /// <summary>Whether no other service has the route, or excludes this service from its host.</summary>
+    internal bool IsFree(HttpRoute route, Service service) =>
+        !Owners(RoutePrefix(route.Host, route.Path), service).Any() && ConflictOfHost(service, route.Host) is null;
+
     /// <param name="service">as it is to be stored; its stored version is ignored</param>
     internal RouteConflict? ConflictOf(Service service, GatewayPlacement gateway)
     {

@@ -32,6 +32,11 @@ public sealed record HttpService
 
     /// <summary>It is a <see cref="ForwardAuth"/> server, so proxies need its tasks even without a route.</summary>
     [Key(9)] public bool IsAuthServer { get; init; }
+
+    /// <summary>Empty while all tasks have the same routing. Otherwise <see cref="Routes"/> is their union, and these
+    /// entries replace <see cref="Gateway"/> and <see cref="Scopes"/>. The first is the newest spec: its access rules
+    /// apply to every request, and its routes to the tasks of all revisions that are not listed.</summary>
+    [Key(10)] public ImmutableArray<RevisionRoutes> Revisions { get; init; } = [];
 }
 
 /// <summary>How the proxy queues requests while no task accepts them. The limits apply per node.</summary>
@@ -68,7 +73,8 @@ public sealed record HttpRoute
     [Key(4)] public string RedirectTo { get; init; } = "";
 }
 
-/// <summary>Overrides a route's port and protocol for a task of an earlier revision.</summary>
+/// <summary>Overrides a route's port and protocol for one task. It is ignored if there are
+/// <see cref="HttpService.Revisions"/>, which the previous release neither sends nor reads.</summary>
 [MessagePackObject]
 public sealed record RouteTarget
 {

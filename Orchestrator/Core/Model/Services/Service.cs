@@ -60,6 +60,9 @@ public sealed record Service : StoreObject, INamespaced
     /// <summary>Null while the access rules are those that the stack's files last had. Not part of the API.</summary>
     [Key(19)] public RuleBaseline? RuleBaseline { get; init; }
 
+    /// <summary>Ports that an update has removed, whose assigned numbers no revision's spec has.</summary>
+    [Key(20)] public ImmutableArray<PortConfig> FormerDynamicPorts { get; init; } = [];
+
     public override string Key => Id.Value;
 
     /// <inheritdoc cref="OneShotStatus.IsHeld"/>

@@ -32,7 +32,7 @@ internal sealed record DesiredCertificate(string Namespace, CertificateSource So
     private static Service[] WithFormerRoutes(StateSnapshot state, Service service) =>
         service is { FormerRoutes: null, UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } }
             ? [service]
-            : [service, EffectiveSpecs.Of(state, service)];
+            : [service, new BackendRouting(state, service).Union];
 
     /// <summary>A secret beats ACME, which beats the internal CA. Among secrets, the latest expiry wins.</summary>
     private bool IsBetterThan(DesiredCertificate other) =>

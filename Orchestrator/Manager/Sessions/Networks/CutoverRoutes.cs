@@ -54,7 +54,7 @@ internal static class CutoverRoutes
     private static HttpService WithPreviousRoutes(HttpService current, HttpService? before)
     {
         if (before is not { Routes.IsEmpty: false })
-            return current with { Routes = [] };
+            return current with { Routes = [], Revisions = [] };
         return before with
         {
             MeshPorts = current.MeshPorts, IsAuthServer = current.IsAuthServer, Hold = current.Hold ?? before.Hold,

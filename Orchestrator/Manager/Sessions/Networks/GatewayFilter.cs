@@ -28,7 +28,10 @@ internal static class GatewayFilter
     {
         if (service.Http is not { } http)
             return service;
-        var mesh = http with { Routes = [], Gateway = new(), Scopes = [], Pages = [], IsAuthServer = false };
+        var mesh = http with
+        {
+            Routes = [], Gateway = new(), Scopes = [], Revisions = [], Pages = [], IsAuthServer = false,
+        };
         return service with { Http = mesh };
     }
 }

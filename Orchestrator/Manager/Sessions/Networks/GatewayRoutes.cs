@@ -10,6 +10,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal sealed record GatewayRoutes
 {
     private const string AnyDomainKey = "domain ";
+    private const string OldTasksKey = "old tasks ";
 
     public static GatewayRoutes None { get; } = new();
 
@@ -26,28 +27,40 @@ internal sealed record GatewayRoutes
     /// For example, the key <c>"host a.test SERVICE_ID"</c> has the value <c>SERVICE_ID</c>.</summary>
     private SortedMap<string> ServicesByInput { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>The service's index key prefixes: one for having any domain, and one per host and secret.</summary>
-    public static ImmutableArray<string> IndexPrefixesOf(Service service, HttpService? http) =>
-        http is not { Routes.IsEmpty: false } ? [] :
+    /// <summary>The service's index key prefixes: one for having any domain, one per host and secret, and one if its
+    /// old tasks may have a route or port that another service can take.</summary>
+    public static ImmutableArray<string> IndexPrefixesOf(BackendRouting routing, HttpService? http, bool holdsPorts)
+    {
+        ImmutableArray<string> ofOldTasks = holdsPorts || routing.HasOldRoutes ? [OldTasksKey] : [];
+        if (http is not { Routes.IsEmpty: false })
+            return ofOldTasks;
+        var specs = routing.Revisions.Select(revision => revision.Spec).Prepend(routing.Union.Spec);
+        return
         [
             AnyDomainKey,
+            .. ofOldTasks,
             .. http.Routes.Select(route => HostKey(route.Host)).Distinct(StringComparer.Ordinal),
-            .. GatewayOptions.SecretsOf(service.Spec).Select(name => SecretKey(service.Namespace, name)),
+            .. specs.SelectMany(GatewayOptions.SecretsOf).Select(name => SecretKey(routing.Union.Namespace, name))
+                .Distinct(StringComparer.Ordinal),
         ];
+    }
 
     /// <summary>Services whose routes may change although the services themselves did not.</summary>
     public IEnumerable<string> AffectedBy(StateSnapshot before, StateSnapshot after)
     {
         if (ServicesByInput.IsEmpty)
             return [];
+        var withOldTasks = ServicesUsing(OldTasksKey).Any() && MayChangeOwners(before, after)
+            ? ServicesUsing(OldTasksKey)
+            : [];
         if (!ReferenceEquals(CertificateSources.SettingsOf(before), CertificateSources.SettingsOf(after)))
-            return ServicesUsing(AnyDomainKey);
+            return ServicesUsing(AnyDomainKey).Concat(withOldTasks);
         return MapDifference.Between(before.Secrets, after.Secrets)
             .SelectMany(change => new[] { change.Before, change.After }).OfType<Secret>()
             .Select(secret => SecretKey(secret.Namespace, secret.Name))
             .Concat(MapDifference.Between(before.All(StoredKinds.Certificates), after.All(StoredKinds.Certificates))
                 .Select(change => HostKey(change.Key)))
-            .SelectMany(ServicesUsing);
+            .SelectMany(ServicesUsing).Concat(withOldTasks);
     }
 
     /// <returns>this object if nothing has changed</returns>
@@ -104,7 +117,7 @@ internal sealed record GatewayRoutes
 
     private GatewayRoutes WithSettings(StateSnapshot state)
     {
-        if (ServicesByInput.IsEmpty)
+        if (!ServicesUsing(AnyDomainKey).Any())
             return Settings is null ? this : this with { Settings = null };
         var stored = GatewayPorts.SettingsOf(state);
         var settings = new ProxySettings
@@ -116,6 +129,14 @@ internal sealed record GatewayRoutes
         };
         return Settings is not null && Canonical.Same(Settings, settings) ? this : this with { Settings = settings };
     }
+
+    /// <summary>Whether a route or a published port may have been taken or released.</summary>
+    private static bool MayChangeOwners(StateSnapshot before, StateSnapshot after) =>
+        !ReferenceEquals(GatewayPorts.PlacementOf(before), GatewayPorts.PlacementOf(after))
+        || !ReferenceEquals(before.Containers, after.Containers)
+        || MapDifference.Between(before.Services, after.Services).Any(change =>
+            change.Before?.Revision != change.After?.Revision
+            || !change.Before!.IngressPorts.SequenceEqual(change.After!.IngressPorts));
 
     private IEnumerable<string> ServicesUsing(string input) =>
         ServicesByInput.StartingWith(input).Select(pair => pair.Value);

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Networks;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Networks;
@@ -18,15 +19,18 @@ internal static class PortTargets
         return task;
     }
 
-    /// <summary>The service's ports that have another target in a task of an older revision. For example, after an
+    /// <summary>The served ports that the task's own revision lacks, or leads to another target. For example, after an
     /// update from <c>80:8080</c> to <c>80:9090</c>, the old tasks still receive port 80 on 8080.</summary>
-    public static ImmutableArray<PortConfig> TargetOverrides(StateSnapshot state, ServiceTask task, Service service)
+    /// <param name="served">the service's ports, and those that only its old tasks have</param>
+    public static ImmutableArray<PortConfig> TargetOverrides(
+        StateSnapshot state, ServiceTask task, Service service, ImmutableArray<PortConfig> served)
     {
-        if (service.TemplateRevision == task.Revision)
+        var own = service.IngressPorts;
+        if (service.TemplateRevision != task.Revision)
+            own = WorkloadPorts.OfOldTasks(state, service) ?? [.. FormerPorts.OfRevision(service, state.SpecOf(task))];
+        else if (served.Length == own.Length)
             return [];
-        var taskPorts = WorkloadPorts.Of(state, task, service);
-        var ports = service.IngressPorts;
-        return [.. ports.Select(port => port with { Target = TargetOf(port, taskPorts) }).Except(ports)];
+        return [.. served.Select(port => port with { Target = TargetOf(port, own) }).Except(served)];
     }
 
     /// <summary>Published ports and proxies use the first address, and replies must leave by the same interface:
@@ -45,10 +49,6 @@ internal static class PortTargets
         ];
     }
 
-    private static uint TargetOf(PortConfig port, ImmutableArray<PortConfig> taskPorts)
-    {
-        var candidates = taskPorts.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
-        var samePublishedPort = candidates.FirstOrDefault(old => old.Published == port.Published);
-        return (samePublishedPort ?? candidates.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
-    }
+    private static uint TargetOf(PortConfig port, ImmutableArray<PortConfig> taskPorts) => taskPorts.FirstOrDefault(
+        own => (own.Mode, own.Protocol, own.Published) == (port.Mode, port.Protocol, port.Published))?.Target ?? 0;
 }

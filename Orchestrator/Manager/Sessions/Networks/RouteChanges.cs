@@ -66,10 +66,6 @@ internal sealed class RouteChanges
         // If a.com moves from "blue" to "green", blue keeps serving it until a change to green completes the move.
         if (Services.Count > 0)
             AddServicesInIndex(RouteIndexKeys.OnFormerRoutes);
-        // If an update drops a.com/v1, the old tasks keep serving it, unless another service's new spec claims it.
-        if (Services.Any(id => _after.Services.GetValueOrDefault(id) is { } service
-            && service.Revision != _before.Services.GetValueOrDefault(id)?.Revision))
-            AddServicesInIndex(RouteIndexKeys.OnEarlierRules);
     }
 
     private void AddServicesInIndex(string keyPrefix) =>

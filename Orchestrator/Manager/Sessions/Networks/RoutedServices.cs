@@ -10,12 +10,15 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// <summary>Reduces a service to the fields that nodes need for DNS, load balancing and proxying. Pure.</summary>
 internal static class RoutedServices
 {
-    /// <param name="effective">the service as the gateway serves it: see <see cref="EffectiveSpecs"/></param>
+    /// <param name="effective">the service as the gateway serves it: see <see cref="BackendRouting.Union"/></param>
     /// <returns>null if the service is on no network</returns>
     public static RoutedService? Of(StateSnapshot state, Service service, Service effective)
     {
         var networks = state.NetworksOf(service.Spec).AddRange(FormerNetworks.Of(state, service));
-        if (networks.IsEmpty)
+        // Old tasks may be on the ingress network for a domain or port that the spec no longer has.
+        var hasOnlyOldRoutes =
+            GatewayOptions.Domains.IsSet(effective.Spec) && !GatewayOptions.Domains.IsSet(service.Spec);
+        if (networks.IsEmpty && !hasOnlyOldRoutes && effective.IngressPorts.Length == service.IngressPorts.Length)
             return null;
         NetworkAttachment[] attachments =
             [.. SpecsOfOldTasks(state, service).Prepend(service.Spec).SelectMany(spec => spec.Template.Networks)];
@@ -25,7 +28,7 @@ internal static class RoutedServices
             Name = service.Spec.Name,
             Namespace = service.Namespace,
             Endpoints = [.. networks.Select(network => EndpointOf(service, network, attachments))],
-            Ports = service.IngressPorts,
+            Ports = effective.IngressPorts,
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec), // session affinity by client IP
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),

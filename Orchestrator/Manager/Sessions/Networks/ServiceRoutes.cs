@@ -1,5 +1,6 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Networks;
 using Orchestrator.Control.Services;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
@@ -49,11 +50,17 @@ internal sealed record ServiceRoutes
 
     private static ServiceRoutes OfService(StateSnapshot state, Service stored, bool noneIsReady, ServiceRoutes before)
     {
-        var effective = EffectiveSpecs.Of(state, stored); // adds the paths and access rules that old tasks rely on
+        var routing = new BackendRouting(state, stored);
+        var holdsPorts = FormerPorts.Held(state, stored).Any();
+        var effective = holdsPorts
+            ? routing.Union with { IngressPorts = stored.IngressPorts.AddRange(FormerPorts.Served(state, stored)) }
+            : routing.Union;
         var service = RoutedServices.Of(state, stored, effective);
+        if (service?.Http is { Routes.IsEmpty: false } http)
+            service = service with { Http = http with { Revisions = HttpServices.RevisionsOf(state, routing) } };
         if (service is not null && noneIsReady)
             service = RoutedServices.WithoutReadyTask(state, effective, service);
-        var tasks = new TaskRouteBuilder(state, stored, effective, noneIsReady).Build(stored.Id);
+        var tasks = new TaskRouteBuilder(state, stored, effective, routing, noneIsReady).Build(stored.Id);
         var hasDomain = service?.Http is { Routes.IsEmpty: false };
         return Assemble(service, tasks, before) with
         {
@@ -61,7 +68,7 @@ internal sealed record ServiceRoutes
                 || !effective.IngressPorts.IsEmpty || WorkloadPorts.MayHaveConnections(state, effective)
                 || SpecsOf(tasks, stored.Id, state).Any(PortTargets.HasIngressPort),
             Certificates = hasDomain ? ServedCertificates.Of(state, effective) : [],
-            IndexPrefixes = GatewayRoutes.IndexPrefixesOf(effective, service?.Http),
+            IndexPrefixes = GatewayRoutes.IndexPrefixesOf(routing, service?.Http, holdsPorts),
         };
     }
 
@@ -71,7 +78,7 @@ internal sealed record ServiceRoutes
         StateSnapshot state, ServiceId id, bool noneIsReady, ServiceRoutes before)
     {
         var service = RemovalOrder.StillServing(state, id) is { } last ? RoutedServices.Of(state, last, last) : null;
-        var tasks = new TaskRouteBuilder(state, stored: null, effective: null, noneIsReady).Build(id);
+        var tasks = new TaskRouteBuilder(state, stored: null, effective: null, routing: null, noneIsReady).Build(id);
         return Assemble(service, tasks, before) with
         {
             IsClusterWide = service?.Http is { IsAuthServer: true }

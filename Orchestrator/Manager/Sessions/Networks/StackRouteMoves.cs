@@ -47,8 +47,8 @@ internal sealed class StackRouteMoves(StateSnapshot state, string ns, string sta
             if (oldOwner is not { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes })
                 continue;
             var service = state.Service(oldOwner.Id);
-            var newRoutes = service is null ? [] : GatewayOptions.RoutesOf(RouteCutovers.EffectiveSpec(state, service));
-            var newNames = newRoutes.Select(GatewayOptions.NameOf).ToHashSet();
+            var newNames = (service is null ? [] : RouteNames.Of(new BackendRouting(state, service).Union.Spec))
+                .ToHashSet();
             var isDeletedOrRerouted = service is null || !newNames.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
             foreach (var route in routes.ExceptBy(newNames, GatewayOptions.NameOf))
                 yield return new RouteMove(oldOwner, index.OwnerOf(route.Host, route.Path), isDeletedOrRerouted);

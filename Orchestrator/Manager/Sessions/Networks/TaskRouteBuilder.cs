@@ -1,6 +1,7 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 
@@ -10,9 +11,11 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// <remarks>A task with a route can be reached at its address. Whether load balancing also sends it new connections
 /// is a separate decision: see <see cref="Exposure"/>. A live node is one that is not marked as down.</remarks>
 /// <param name="stored">the service in the cluster state; null once removed</param>
-/// <param name="effective">the stored service plus the paths and access rules of old tasks; null once removed</param>
+/// <param name="effective">the stored service plus the routes and ports of old tasks; null once removed</param>
+/// <param name="routing">null once the service is removed</param>
 /// <param name="noneIsReady">no task on a live node is ready, so tasks on down nodes may get the traffic</param>
-internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Service? effective, bool noneIsReady)
+internal sealed class TaskRouteBuilder(
+    StateSnapshot state, Service? stored, Service? effective, BackendRouting? routing, bool noneIsReady)
 {
     /// <summary>Old tasks that keep running during an update. The HTTP proxies use them last.</summary>
     private readonly HashSet<TaskId> _fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
@@ -62,6 +65,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
     {
         var spec = state.SpecOf(task);
         var exposure = ExposureOf(task);
+        var (httpPort, targets) = HttpTargetsOf(task);
         return new RoutedTask
         {
             Id = task.Id,
@@ -75,12 +79,12 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             Subdomain = IdentityOptions.Subdomain.Of(spec),
             IsDesired = TaskRouting.ShouldRun(task), // DNS lists it if the service publishes unready addresses
             Revision = task.Revision,
-            HttpPort = effective is null ? 0 : TargetPorts.Of(state, effective, task),
-            Targets = effective is null ? [] : EarlierPorts.TargetsOf(state, effective, task),
+            HttpPort = httpPort,
+            Targets = targets,
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any( // also on a network of another driver, such as a bridge
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            Ports = effective is null ? [] : PortTargets.TargetOverrides(state, task, effective),
+            Ports = stored is null ? [] : PortTargets.TargetOverrides(state, task, stored, effective!.IngressPorts),
             IsReady = exposure == Exposure.All,
             AwaitsMinReady = exposure == Exposure.ProxiesOnly,
             IsFallback = _fallbacks.Contains(task.Id),
@@ -88,6 +92,19 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             IsSuspended = IsStoppedBySuspension(task), // the proxies skip it
             IsTakingOver = noneIsReady && TaskRouting.IsTakingOver(task), // for use while the managers are unreachable
         };
+    }
+
+    private (int InferredPort, ImmutableArray<RouteTarget> Targets) HttpTargetsOf(ServiceTask task)
+    {
+        if (routing is null)
+            return (0, []);
+        if (routing.Revisions.IsEmpty)
+            return (TargetPorts.Infer(state, routing.Union, task), []);
+        var (own, union) = (routing.Union with { Spec = routing.SpecOf(task.Revision) }, routing.Union.Spec);
+        var port = TargetPorts.HasRouteWithoutPort(own.Spec)
+            ? TargetPorts.Infer(state, own, task)
+            : OlderProxies.InferredPortOf(union, own.Spec);
+        return (port, OlderProxies.TargetsOf(union, own.Spec, port));
     }
 
     private Exposure ExposureOf(ServiceTask task)

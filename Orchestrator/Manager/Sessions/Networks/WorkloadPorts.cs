@@ -5,10 +5,11 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal static class WorkloadPorts
 {
     /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>
-    public static ImmutableArray<PortConfig> Of(StateSnapshot state, ServiceTask task, Service service)
+    /// <returns>null unless the service is such a workload</returns>
+    public static ImmutableArray<PortConfig>? OfOldTasks(StateSnapshot state, Service service)
     {
         if (!IsKubernetesWorkload(service))
-            return state.SpecOf(task).Endpoint?.Ports ?? [];
+            return null;
         // An update may change the image and its target port together, so old tasks keep the old ports until it ends.
         if (service.UpdateStatus is { From: { } oldRevision } update && (update.IsInProgress || update.IsPaused)
             && state.Revision(service.Id, oldRevision)?.Spec.Endpoint is { } endpoint)

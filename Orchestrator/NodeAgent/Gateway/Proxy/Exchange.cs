@@ -55,6 +55,13 @@ internal sealed class Exchange
     /// <summary>Null in the service mesh, which carries the calls between services.</summary>
     public GatewayRoute? Route { get; set; }
 
+    /// <summary>The revisions that may receive the request; null if all tasks share <see cref="Route"/>.</summary>
+    public RevisionAdmission? Revisions { get; set; }
+
+    /// <summary>The route as the revision of the last attempt's task has it: with its port, prefix and headers.
+    /// </summary>
+    public GatewayRoute? BackendRoute { get => field ?? Route; private set; }
+
     /// <summary>Null in the gateway, which serves domains, and for a container that is not a task.</summary>
     public ProxyCaller? Caller { get; set; }
 
@@ -68,14 +75,14 @@ internal sealed class Exchange
     public AuthResult? Approval { get; set; }
 
     /// <summary>0 for the inferred port of each task.</summary>
-    public int Port => Route?.Spec.Port ?? Alias?.TargetPort ?? Connection.Destination!.Port;
+    public int Port => BackendRoute?.Spec.Port ?? Alias?.TargetPort ?? Connection.Destination!.Port;
 
     public string CallerId => Route is not null
         ? RequestCounters.GatewayCaller
         : Caller?.Service.Value ?? RequestCounters.UnknownCaller;
 
     /// <summary>The task of the last attempt.</summary>
-    public Backend? Backend { get; set; }
+    public Backend? Backend { get; private set; }
 
     /// <summary>Follows the service's configuration while it is null. The first policy is then kept.</summary>
     public HoldPolicy? HoldPolicy { get => field ??= Upstream!.Service.Http.Hold; private set; }
@@ -111,11 +118,21 @@ internal sealed class Exchange
         IsHttps = Connection.Kind == ListenerKind.Https;
     }
 
+    /// <summary>Prepares the request for the task of the next attempt.</summary>
+    public void DirectTo(Backend backend)
+    {
+        Backend = backend;
+        if (Revisions?.DestinationOf(backend) is not { } destination)
+            return;
+        (BackendRoute, ForwardedTarget) = (destination.Route, destination.Route.Forwarded(Target));
+        destination.Identity.ApplyTo(this);
+    }
+
     public void End()
     {
         _http.Uninitialize();
         Target = ForwardedTarget = "";
-        (HoldPolicy, Hold, Approval) = (null, null, null);
+        (HoldPolicy, Hold, Approval, Revisions, BackendRoute) = (null, null, null, null, null);
         (Upstream, Route, Caller, Alias, Backend, User, Error) = (null, null, null, null, null, null, null);
         (AttemptCount, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
     }
@@ -128,15 +145,15 @@ internal sealed class Exchange
     {
         (Status, _responded) = (status, Time.GetTimestamp());
         Hold?.Release();
-        if (Route is null)
+        if (BackendRoute?.Policy.ResponseHeaders is not { } headers)
             return;
-        foreach (var header in Route.Policy.ResponseHeaders)
+        foreach (var header in headers)
             if (header.Value.Length == 0)
                 _http.Response.Headers.Remove(header.Name);
             else
                 _http.Response.Headers[header.Name] = header.Value;
         // A route's cache lifetime is meant for its content, not for errors or the redirect to a sign-in page.
-        if ((isRelayed || status >= (int)HttpStatusCode.BadRequest) && Route.Policy.ResponseHeaders.Any(SetsCaching))
+        if ((isRelayed || status >= (int)HttpStatusCode.BadRequest) && headers.Any(SetsCaching))
             _http.Response.Headers.CacheControl = "no-store";
         if (Approval is { Cookies.Count: > 0 })
             _http.Response.Headers.SetCookie = StringValues.Concat(_http.Response.Headers.SetCookie, Approval.Cookies);

@@ -36,7 +36,7 @@ internal static class ForwardingHeaders
         var (received, peer) = (exchange.Http.Request.Headers, exchange.Connection.Peer.Text);
         var isTrustedSender = exchange.IsFromTrustedProxy || exchange.Route is null;
         Set(For, isTrustedSender && received[For] is { Count: > 0 } hops ? $"{hops}, {peer}" : peer);
-        if (exchange.Route is not { } route)
+        if (exchange.BackendRoute is not { } route)
         {
             Set(Caller, exchange.Caller is { } caller ? NameOf(caller) : RequestCounters.UnknownCaller);
             Set(CallerAddress, peer);

@@ -22,15 +22,11 @@ internal static class GatewayRequests
         if (health.IsHealthCheck(exchange, table))
             return health.RespondAsync(table);
         var reply = MatchRoute(exchange, table);
-        return reply is null && exchange.Route!.Rules.RequiresAuth ? AuthenticateAsync(exchange, queue) : new(reply);
-    }
-
-    private static async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests queue)
-    {
-        var rules = exchange.Route!.Rules;
-        if (rules.BasicAuth is { } basic && await basic.AuthenticateAsync(exchange) is { } rejection)
-            return rejection;
-        return rules.ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, queue) : null;
+        if (reply is not null)
+            return new(reply);
+        if (exchange.Route!.Revisions is { IsEmpty: false } revisions)
+            return new RevisionAdmission(revisions).AdmitAsync(exchange, table, queue);
+        return exchange.Route.Rules.RequiresAuth ? exchange.Route.Rules.AuthenticateAsync(exchange, queue) : default;
     }
 
     private static LocalReply? MatchRoute(Exchange exchange, ProxyTable table)
@@ -68,25 +64,18 @@ internal static class GatewayRequests
         // ACME challenges are not redirected, so a task can obtain its own certificate. A route with authentication
         // redirects them anyway, because a browser must never be asked for a password without TLS.
         var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None
-            && (!isChallenge || route.Rules.RequiresAuth);
+            && (!isChallenge || route.Rules.RequiresAuth || !route.Revisions.IsEmpty);
         if (route.Spec.RedirectTo.Length > 0)
             return Redirect(exchange, table, route.Spec.RedirectTo, wantsHttps || exchange.IsHttps);
         if (wantsHttps && !exchange.IsHttps)
             return Redirect(exchange, table, host, toHttps: true);
-        if (route.Rules.AllowedClients is { } allowed && !table.Clients.Admits(
-            allowed, exchange.Client.Address, exchange.Connection.Origin, route.Upstream.Service))
+        if (!route.Rules.AdmitsClient(exchange, table))
             return LocalReply.Forbidden;
         if (route.Policy.MaintenancePage.Length > 0)
             return LocalReply.Maintenance;
-        if (route.StripsPrefix)
-        {
-            // The relative links of a page resolve below the prefix only if its address ends with a slash.
-            var (target, request) = (exchange.Target, exchange.Http.Request);
-            if (RequestPath.PathOf(target).SequenceEqual(route.Spec.Path)
-                && HttpMethods.IsGet(request.Method) && request.Headers.Accept.ToString().Contains("text/html"))
-                return LocalReply.Redirect(target.Insert(route.Spec.Path.Length, "/"));
-            exchange.ForwardedTarget = RequestPath.WithoutSegments(target, route.Spec.Path.Count('/'));
-        }
+        if (route.Revisions.IsEmpty && route.NeedsFinalSlash(exchange))
+            return route.RedirectToFinalSlash(exchange);
+        exchange.ForwardedTarget = route.Forwarded(exchange.Target);
         return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
     }
 

@@ -16,20 +16,12 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
     /// <summary>By version: whether the last command that stored it with a domain gave it an allow-list.</summary>
     private readonly Dictionary<(ServiceId, Inputs), bool> _hasAllowList = [];
 
-    /// <summary>The templates that have inherited their port from one that had no routes. No label states that port.</summary>
-    private readonly HashSet<(ServiceId, ulong Template)> _inherited = [];
-
     public void Committed(StateSnapshot before, StateSnapshot state)
     {
-        foreach (var service in state.Services.Values)
-            if (before.Service(service.Id) is { } old && old.TemplateRevision < service.TemplateRevision
-                && GatewayOptions.Domains.IsSet(old.Spec) && !StatesPort(before, old.Id, old.TemplateRevision)
-                && Container.PortOf(old.Spec.Template) == Container.PortOf(service.Spec.Template))
-                _inherited.Add((service.Id, service.TemplateRevision));
         if (commands.Between(before, state) is not null)
             foreach (var service in state.Services.Values)
                 if (service.Revision != before.Service(service.Id)?.Revision && GatewayOptions.Domains.IsSet(service.Spec))
-                    _hasAllowList[(service.Id, Inputs.Of(service.Spec))] = GatewayOptions.AllowedClients.IsSet(service.Spec);
+                    RecordAllowList(before.Service(service.Id), service);
         var sites = (
             from service in state.Services.Values
             let routes = ServiceRoutes.Of(state, service.Id, before: null)
@@ -43,7 +35,9 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
             }
         var owners = sites.FindAll(site => site.Http.Routes.Any(route => route.Path.Length == 0));
         SafetyViolation.Unless(owners.Count <= 1, Rule, () => "two services have the route");
-        ServiceId? server = owners is [{ Serving.Count: > 0 } owner] ? owner.Service.Id : null;
+        ServiceId? server = owners is [var owner] && owner.Serving.Exists(task => !RoutingOf(owner.Http, task.Revision).Routes.IsEmpty)
+            ? owner.Service.Id
+            : null;
         if (_server is { } last && server != last && state.TasksOf(last).Values.Any(task => IsUp(state, task)))
         {
             SafetyViolation.Unless(server is not null, Rule, () => $"the route leaves {last}, and no ready task gets it");
@@ -52,8 +46,19 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
         _server = server;
     }
 
-    private bool StatesPort(StateSnapshot state, ServiceId service, ulong template) =>
-        GatewayOptions.Domains.IsSet(state.Revision(service, template)!.Spec) && !_inherited.Contains((service, template));
+    private void RecordAllowList(Service? old, Service service)
+    {
+        var (version, hasList) = (Inputs.Of(service.Spec), GatewayOptions.AllowedClients.IsSet(service.Spec));
+        _hasAllowList[(service.Id, version)] = hasList;
+        // A change of labels alone reaches the tasks of every version.
+        if (old?.TemplateRevision == service.TemplateRevision && GatewayOptions.AllowedClients.IsSet(old.Spec) && !hasList)
+            foreach (var key in _hasAllowList.Keys.Where(key => key.Item1 == service.Id).ToList())
+                _hasAllowList[key] = false;
+    }
+
+    private static RevisionRoutes RoutingOf(HttpService http, ulong revision) => http.Revisions.IsEmpty
+        ? new() { Routes = http.Routes, Gateway = http.Gateway }
+        : http.Revisions.FirstOrDefault(own => own.Revision == revision) ?? http.Revisions[0];
 
     private static bool IsUp(StateSnapshot state, ServiceTask task) => task.Status is { State: TaskState.Running, Error: "" }
         && state.Node(task.NodeId!.Value)!.IsReady && (task.Desired <= TaskState.Complete || state.Service(task.ServiceId) is null);
@@ -63,19 +68,16 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
         var task = state.Task(routed.Id)!;
         foreach (var route in http.Routes)
         {
-            var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path));
-            var port = target?.Port ?? route.Port;
-            if (port != Container.PortOf(state.SpecOf(task).Template))
-            {
-                // A site that has lost its routes may still get a new template, and no label states the port of that one.
-                SafetyViolation.Unless(
-                    !StatesPort(state, task.ServiceId, task.Revision), Rule,
-                    () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}");
-                effects.Add(GatewayOptions.Domains.IsSet(state.SpecOf(task))
-                    ? KnownIssues.InheritedPort
-                    : KnownIssues.PortOfVersionWithoutDomain);
-            }
-            else if (target is not null)
+            if (RouteCoverage.Find(RoutingOf(http, task.Revision).Routes, route) is not { } own)
+                continue;
+            var port = own.Port > 0 ? own.Port : routed.HttpPort;
+            // A proxy of the previous release reads the task's targets instead.
+            var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path))?.Port;
+            var olderPort = target ?? (route.Port > 0 ? route.Port : routed.HttpPort);
+            SafetyViolation.Unless(
+                port == 0 || (port == Container.PortOf(state.SpecOf(task).Template) && olderPort == port), Rule,
+                () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}, or on {olderPort} through an older proxy");
+            if (port != route.Port)
                 effects.Add("old port kept");
         }
     }
@@ -87,7 +89,10 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
             return;
         if (!GatewayOptions.AllowedClients.IsSet(service.Spec))
             effects.Add("rule held");
+        var own = RoutingOf(http, task.Revision);
+        var isProtected = own.Routes.IsEmpty
+            || !(own.Gateway.AllowedClients.IsEmpty && RoutingOf(http, 0).Gateway.AllowedClients.IsEmpty);
         SafetyViolation.Unless(
-            !http.Gateway.AllowedClients.IsEmpty, Rule, () => $"{task.Id} serves without its allow-list");
+            isProtected && !http.Gateway.AllowedClients.IsEmpty, Rule, () => $"{task.Id} serves without its allow-list");
     }
 }

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Services;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
@@ -32,7 +31,6 @@ internal static class ExposureWarnings
         .. OfUncoveredHosts(state, old.Spec, spec),
         OfDisconnectedGateway(state, old.Spec, spec),
         OfPendingRoute(old, spec),
-        OfStripPrefix(old.Spec, spec),
         .. LostAccessRule.Warnings(old.Spec, spec),
         .. BypassedRules.OfRenamedHosts(old.Spec, spec),
         .. OfRulesOfOldTasks(state, old, spec),
@@ -40,7 +38,7 @@ internal static class ExposureWarnings
 
     /// <summary>An earlier update has dropped these rules, but the gateway still enforces them for old tasks.</summary>
     private static IEnumerable<string> OfRulesOfOldTasks(StateSnapshot state, Service old, ServiceSpec spec) =>
-        LostAccessRule.Warnings(EffectiveSpecs.Of(state, old).Spec, spec)
+        LostAccessRule.Warnings(new BackendRouting(state, old).Union.Spec, spec)
             .Except(LostAccessRule.Warnings(old.Spec, spec)).OfType<string>()
             .Select(warning => $"{warning}, as soon as the tasks that ran behind that rule have stopped");
 
@@ -67,18 +65,6 @@ internal static class ExposureWarnings
             return null;
         return $"{spec.Name} has not taken over {route}, whose present service keeps its own rules until "
             + "then: repair the deployment, or roll the stack back";
-    }
-
-    /// <summary>During a rolling update, the gateway strips the path prefix either for all tasks or for none.</summary>
-    private static string? OfStripPrefix(ServiceSpec stored, ServiceSpec spec)
-    {
-        if (!ChangedOptions(stored, spec, [GatewayOptions.StripPrefix]).Any())
-            return null;
-        var hasPrefix = GatewayOptions.Domains.Of(stored).Any(route => route.Path.Length > 0);
-        if (!hasPrefix || TemplateIdentity.AreSameVersion(stored, spec))
-            return null;
-        return $"the change of {GatewayOptions.StripPrefix.Flag} also applies to the old tasks once a new "
-            + "task is ready: their requests fail during the update unless they accept both paths";
     }
 
     /// <summary>The options whose value differs for the whole service, or for one of its hosts or paths.</summary>

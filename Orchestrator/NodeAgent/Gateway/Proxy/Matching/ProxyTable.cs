@@ -105,14 +105,38 @@ internal sealed class ProxyTable
     private IEnumerable<GatewayRoute> RoutesOf(ProxyService service, ProxyTable? previous)
     {
         var http = service.Http;
-        var reserved = http.Scopes.IsEmpty ? null : new ReservedHeaders(http.Scopes);
-        var rules = RulesOf(http.Gateway);
+        if (http.Revisions.IsEmpty)
+            return http.Routes.Select(BuilderOf(service, http.Gateway, http.Scopes, previous));
+        var builders = http.Revisions.Select(own => BuilderOf(service, own.Gateway, own.Scopes, previous)).ToList();
+        var listed = http.Revisions.Select(own => own.Revision).ToHashSet();
+        var withTasks = service.Tasks.Select(task => listed.Contains(task.Revision) ? task.Revision : 0).ToHashSet();
+        return http.Routes.Select(route => builders[0](route) with
+        {
+            Revisions =
+            [
+                .. http.Revisions.Zip(builders, (own, build) => new RevisionRoute(
+                    own.Revision, RouteCoverage.Find(own.Routes, route) is { } match ? build(match) : null,
+                    withTasks.Contains(own.Revision))),
+            ],
+        });
+    }
+
+    /// <returns>a function that gives a route of the service these rules</returns>
+    private Func<HttpRoute, GatewayRoute> BuilderOf(
+        ProxyService service, GatewayPolicy gateway, ImmutableArray<RouteScope> scopes, ProxyTable? previous)
+    {
+        var http = service.Http;
+        var reserved = scopes.IsEmpty ? null : new ReservedHeaders(scopes);
+        var rules = RulesOf(gateway);
         // Scopes override the rules for a host and path, like nginx locations. An empty host means all other hosts.
-        var overrides = http.Scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
+        var overrides = scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
             .ToDictionary(host => host.Key, host => new ScopeTable(host));
-        return from route in http.Routes
-               let scopes = overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault("")
-               select new GatewayRoute(route, Upstreams[service.Id], rules, scopes) { Siblings = http.Routes };
+        return route => new GatewayRoute(
+            route, Upstreams[service.Id], rules,
+            overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault(""))
+        {
+            Siblings = http.Routes,
+        };
 
         RouteRules RulesOf(GatewayPolicy policy) => new(policy, http.Pages) // Pages: custom error pages
         {

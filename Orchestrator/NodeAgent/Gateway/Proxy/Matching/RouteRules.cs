@@ -1,5 +1,6 @@
 using Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
@@ -19,6 +20,23 @@ internal sealed class RouteRules(GatewayPolicy policy, ImmutableArray<GatewayPag
     public ReservedHeaders? Reserved { get; init; }
 
     public bool RequiresAuth => BasicAuth is not null || ForwardAuth is not null;
+
+    public bool AdmitsClient(Exchange exchange, ProxyTable table) => AllowedClients is not { } allowed
+        || table.Clients.Admits(
+            allowed, exchange.Client.Address, exchange.Connection.Origin, exchange.Upstream!.Service);
+
+    /// <returns>null if the request passes all logins</returns>
+    public async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests queue)
+    {
+        if (BasicAuth is { } basic && await basic.AuthenticateAsync(exchange) is { } rejection)
+            return rejection;
+        return ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, queue) : null;
+    }
+
+    /// <summary>Whether both have the same logins, which also give a task the same identity headers.</summary>
+    public bool HasLoginsOf(RouteRules other) =>
+        BasicAuth == other.BasicAuth && policy.ForwardAuth?.Url == other.Policy.ForwardAuth?.Url
+        && (policy.ForwardAuth?.Headers ?? []).SequenceEqual(other.Policy.ForwardAuth?.Headers ?? []);
 
     /// <summary>Whether these rules perform every check that the other rules perform.</summary>
     public bool Includes(RouteRules other) =>

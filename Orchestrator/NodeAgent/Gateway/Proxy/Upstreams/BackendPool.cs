@@ -9,6 +9,9 @@ internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backen
 {
     /// <summary>A sticky session keeps its task after an ejection for errors, which other clients may cause.</summary>
     public bool HasSession { get; init; }
+
+    /// <summary>If set, it replaces <see cref="NeedsInferredPort"/>, which then differs between the tasks.</summary>
+    public RevisionAdmission? Revisions { get; init; }
 }
 
 /// <summary>Load-balances requests over a service's ready tasks. It picks the canary or stable group by weight, then
@@ -109,8 +112,8 @@ internal sealed class BackendPool
     {
         var isAdmitted =
             evenEjected || backend.Breaker.Admits(query.Now) || (query.HasSession && !backend.Breaker.IsUnreachable);
-        var hasPort = !query.NeedsInferredPort || backend.Spec.HttpPort > 0;
-        return isAdmitted && hasPort && query.Tried?.Contains(backend) != true && !backend.IsSuspended(query.Now);
+        var hasRoute = query.Revisions?.Admits(backend) ?? (!query.NeedsInferredPort || backend.Spec.HttpPort > 0);
+        return isAdmitted && hasRoute && query.Tried?.Contains(backend) != true && !backend.IsSuspended(query.Now);
     }
 
     private Backend? Choose(Backend[] group, in BackendQuery query, bool evenEjected)

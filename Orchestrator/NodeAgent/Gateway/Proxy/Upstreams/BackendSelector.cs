@@ -73,6 +73,9 @@ internal sealed class BackendSelector(Exchange exchange)
         var byClientIp = exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true };
         var affinity = byClientIp ? StableHash.Of(exchange.Client.Text) : _stickyHash;
         var needsInferredPort = exchange.Port == 0; // the route names no port
-        return new(needsInferredPort, _failed, affinity, now) { HasSession = byClientIp && _failed is null };
+        return new(needsInferredPort, _failed, affinity, now)
+        {
+            HasSession = byClientIp && _failed is null, Revisions = exchange.Revisions,
+        };
     }
 }

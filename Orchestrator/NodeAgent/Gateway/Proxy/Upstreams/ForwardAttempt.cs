@@ -46,7 +46,7 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
     {
         var beginsWithRequest = exchange.AttemptCount == 0 && exchange.Hold is null; // neither retried nor queued
         exchange.AttemptCount++;
-        exchange.Backend = backend;
+        exchange.DirectTo(backend);
         (_message, _reportsFault, _counted, RetryBackend, IsComplete) = (null, false, CanaryCount.None, null, false);
         _startedAt = beginsWithRequest ? exchange.BeganAt : exchange.Time.GetTimestamp();
         IsTrial = backend.Breaker.IsEjected;
@@ -127,7 +127,7 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
     private void OnStatusReceived(int status)
     {
         _message = null; // otherwise, an idle client connection would keep the request's headers in memory
-        if (exchange is { Backend.HasServedPlainHttp: false, Route.Policy.UsesBackendTls: false })
+        if (exchange is { Backend.HasServedPlainHttp: false, BackendRoute.Policy.UsesBackendTls: false })
             exchange.Backend.HasServedPlainHttp = true;
         _reportsFault = status is 500 or 502 or 503 or 504;
         CountForCanary(hasFailed: status >= StatusCodes.Status500InternalServerError);

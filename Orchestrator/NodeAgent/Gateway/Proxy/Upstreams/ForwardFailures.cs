@@ -57,7 +57,8 @@ internal static class ForwardFailures
             return null;
         if (exception.HttpRequestError == HttpRequestError.SecureConnectionError)
             return LocalReply.HandshakeFailed;
-        var mayExpectTls = exchange is { Route.Policy.UsesBackendTls: false, Backend.HasServedPlainHttp: false };
+        var mayExpectTls =
+            exchange is { BackendRoute.Policy.UsesBackendTls: false, Backend.HasServedPlainHttp: false };
         return mayExpectTls ? LocalReply.NotPlainHttp : null;
     }
 
