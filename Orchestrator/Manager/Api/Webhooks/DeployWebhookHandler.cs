@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services;
 
@@ -73,6 +74,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
             throw new ApiException(StatusCodes.Status429TooManyRequests,
                 $"this webhook was called too often: the limit is {60 / IntervalSeconds} calls per minute");
         }
+        manager = await LeaderVerdicts.AdoptAsync(manager, http.RequestAborted);
         var result = await new ImageUpdate(manager, context.Registries).RunAsync(
             webhook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
         LogUpdated(webhook.Id, result.Service, result.Image, result.Changed);
