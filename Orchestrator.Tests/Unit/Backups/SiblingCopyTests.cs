@@ -104,6 +104,36 @@ internal sealed class SiblingCopyTests
         Assert.That(_rig.Data, Is.EqualTo("partial partial"));
     }
 
+    [TestCase("/wal", "POSTGRES_INITDB_WALDIR=/wal/16", "", RunKind.DumpInPlace)]
+    [TestCase("/wal", "POSTGRES_INITDB_ARGS=--data-checksums --waldir /wal", "", RunKind.DumpInPlace)]
+    [TestCase("/wal", "A=1", "--innodb_log_group_home_dir=/wal/", RunKind.DumpInPlace)]
+    [TestCase("/da/pg_wal", "A=1", "", RunKind.DumpInPlace)]
+    [TestCase("/da/log", "A=1", "", RunKind.DumpIntoClone)]
+    [TestCase("/journal", "A=1", "", RunKind.DumpIntoClone)]
+    [TestCase("/wal", "POSTGRES_INITDB_WALDIR=/da/wal", "", RunKind.DumpIntoClone)]
+    public void A_database_whose_log_cannot_be_copied_never_returns_to_earlier_files(string target, string variable, string argument, RunKind kind)
+    {
+        Begin("wal");
+        Configure(variable, argument, new Mount { Type = MountType.Bind, Source = "/srv/wal", Target = target });
+        FailLoads();
+
+        var run = Load();
+
+        Assert.That((run.Kind, run.Phase), Is.EqualTo((kind, BackupPhase.Failed)));
+        Assert.That(_rig.Data.Split(' ')[0], Is.EqualTo(kind == RunKind.DumpInPlace ? "partial" : "today"));
+        Assert.That(run.Note, Does.StartWith("to undo the restore, restore snapshot"));
+    }
+
+    [Test]
+    public void A_log_is_copied_unless_another_service_uses_its_volume([Values] bool isShared)
+    {
+        Begin("wal");
+        Configure("POSTGRES_INITDB_WALDIR=/wa", "", VolumeCluster.Named("wal"));
+        if (isShared)
+            _rig.Cluster.Create("shipper", VolumeCluster.Named("wal"));
+        Assert.That(_rig.PlanLoad().Kind, Is.EqualTo(isShared ? RunKind.DumpInPlace : RunKind.DumpIntoClone));
+    }
+
     [Test]
     public void A_sidecar_of_both_volumes_does_not_prevent_the_copy()
     {
@@ -217,6 +247,14 @@ internal sealed class SiblingCopyTests
         if (obstacle is Obstacle.OtherService or Obstacle.StoppedService)
             _rig.Cluster.Create("shipper", VolumeCluster.Named("wal"), replicas: obstacle == Obstacle.OtherService ? 1 : 0);
     }
+
+    private void Configure(string variable, string argument, Mount other) => _rig.Cluster.Update(_rig.Db, spec => spec with
+    {
+        Template = spec.Template with
+        {
+            Container = spec.Template.Container with { Env = [variable], Args = [argument], Mounts = [VolumeCluster.Named("data"), other] },
+        },
+    });
 
     private BackupRun Load()
     {

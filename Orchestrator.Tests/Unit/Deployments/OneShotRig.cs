@@ -39,7 +39,8 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
     public string Outcomes => string.Join(' ', new StackRevisions(State, "shop").All.Where(one => !one.IsExternal).Select(one => one.Deployment!.State));
 
     public IEnumerable<string> Problems =>
-        new ServiceProblems(Plane.State, Plane.Now).All().Concat(RolloutProblems.Of(Plane.State, Plane.Now)).Select(problem => problem.Id);
+        new ServiceProblems(Plane.State, Plane.Now).All().Concat(RolloutProblems.Of(Plane.State, Plane.Now))
+            .Concat(MigrationProblems.Of(Plane.State)).Select(problem => problem.Id);
 
     public static async Task<OneShotRig> StartAsync()
     {

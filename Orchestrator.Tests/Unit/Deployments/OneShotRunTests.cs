@@ -338,6 +338,36 @@ public sealed class OneShotRunTests(string mode)
         Assert.That(_rig.Runs, Is.EqualTo(isOlder ? "1 2 2" : "1 2"));
     }
 
+    [Test]
+    public async Task A_problem_is_open_while_restored_data_lacks_the_last_run([Values] bool isOlder, [Values] bool deploys)
+    {
+        await DeployAsync(1);
+        _rig.Backups.SetPolicy("shop_data");
+        _rig.Backups.BackUp("shop_data");
+        await DeployAsync(2);
+        if (!isOlder)
+            _rig.Backups.BackUp("shop_data");
+        Assert.That(_rig.Problems, Is.Empty);
+        _rig.Backups.Restore("shop_data");
+        _rig.Run();
+        Assert.That(string.Concat(_rig.Problems), Is.EqualTo(isOlder ? "migration/shop_migrate" : ""));
+        await (deploys ? DeployAsync(2) : _rig.SucceedAsync("service run -d shop_migrate"));
+        Assert.That(_rig.Problems, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_restore_that_undoes_the_run_of_an_abandoned_release_opens_no_problem()
+    {
+        await DeployAsync(1);
+        _rig.Backups.SetPolicy("shop_data");
+        _rig.Backups.BackUp("shop_data");
+        await DeployAsync(2);
+        await _rig.SucceedAsync(RollBack);
+        _rig.Backups.Restore("shop_data");
+        _rig.Run();
+        Assert.That(_rig.Problems, Is.Empty);
+    }
+
     [TestCase(1, "1 2 3 2"), TestCase(2, "1 2 3")]
     public async Task A_kept_image_runs_only_if_the_restore_has_undone_its_own_run(int backupAfter, string runs)
     {

@@ -46,6 +46,8 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
         if (!CanNodeStage(state, current) || !CanDatabaseStage(current, database))
             return run;
         var mounts = new LoadedMounts(state, current, LoadReadiness.WriterOf(state, current)!);
+        if (mounts.HasUncopiedLog)
+            return run;
         return run with
         {
             NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true,

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Guesses;
 
 namespace Orchestrator.Control.Backups;
 
@@ -11,21 +12,17 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
     private readonly VolumeUsers _users = new(state);
 
     /// <summary>Volume names without a namespace prefix, and host paths.</summary>
-    private IEnumerable<string> Sources
-    {
-        get
-        {
-            var named = VolumeMounts.Of(state, task);
-            return WritableMounts.Of(state.SpecOf(task).Template)
-                .Where(mount => mount.Type == MountType.Volume || MountSources.IsData(mount.Source))
-                .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
-                .Except([restored.DisplayName]);
+    private IEnumerable<string> Sources => WritableMounts.Of(state.SpecOf(task).Template)
+        .Where(mount => mount.Type == MountType.Volume || MountSources.IsData(mount.Source))
+        .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
+        .Except([restored.DisplayName]);
 
-            string SourceOf(Mount mount) => named.FirstOrDefault(volume => volume.Mount == mount) is { } expanded
-                ? EngineNames.DisplayName(expanded.Name)
-                : mount.Source;
-        }
-    }
+    /// <summary>A load changes the database's log. If the log cannot be copied, the earlier data files would no longer
+    /// match it, so the restore could not return to them.</summary>
+    public bool HasUncopiedLog => state.SpecOf(task).Template.AllContainers()
+        .SelectMany(container => WritableMounts.Of(container).Where(mount => SourceOf(mount) == restored.DisplayName)
+            .SelectMany(data => DatabaseLogs.MountsOf(container, data)))
+        .Select(SourceOf).Any(source => source != restored.DisplayName && ReasonNotToCopy(source) is not null);
 
     public ImmutableArray<string> VolumesToCopy() => [.. Sources.Where(source => ReasonNotToCopy(source) is null)];
 
@@ -42,6 +39,11 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
             return "it is missing from its node";
         return HasOtherUsers(copy) ? "other tasks or containers use it" : null;
     }
+
+    private string SourceOf(Mount mount) =>
+        VolumeMounts.Of(state, task).FirstOrDefault(volume => volume.Mount == mount) is { } expanded
+            ? EngineNames.DisplayName(expanded.Name)
+            : mount.Source;
 
     /// <summary>A copy would interrupt those users, and an undo would discard their writes. Users of the restored
     /// volume, such as a sidecar, do not count: the restore stops them anyway.</summary>

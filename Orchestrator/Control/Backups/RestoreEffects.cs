@@ -80,8 +80,9 @@ public static class RestoreEffects
     private static string RiskOfLoadInPlace(StateSnapshot state, BackupRun run)
     {
         var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
-        return "the dump overwrites the data in the running task, because the volume may be replicated or cannot "
-            + "be copied, so stop its clients. " + (policy is { Settings.Command.IsEmpty: false }
+        return "the dump overwrites the data in the running task, because the volume may be replicated, or it or "
+            + "the database's log cannot be copied, so stop its clients. "
+            + (policy is { Settings.Command.IsEmpty: false }
                 ? "The present data is dumped first"
                 : "The volume has no dump command, so the present data is not saved first");
     }

@@ -21,7 +21,7 @@ internal static class ClusterProblems
             BypassProblems.Of(state), LabelProblems.Of(state),
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
             UpgradeProblems.OfNodes(state), VolumeProblems.Of(state), EncryptionProblems.Of(state),
-            IsolationProblems.Of(state),
+            IsolationProblems.Of(state), MigrationProblems.Of(state),
             FirewallAdvice.Problems(state),
         ];
         var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();

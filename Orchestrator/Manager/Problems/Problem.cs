@@ -21,6 +21,7 @@ internal enum ProblemKind
     Update,
     Deployment,
     Job,
+    Migration,
     Placement,
     Image,
     Route,
