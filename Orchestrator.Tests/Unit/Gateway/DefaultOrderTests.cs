@@ -40,6 +40,17 @@ internal sealed class DefaultOrderTests : RouteFixture
     }
 
     [Test]
+    public async Task Stop_first_in_a_filled_spec_replaces_the_default()
+    {
+        await SucceedAsync(Create("web", "--domain a.test"));
+        Host.Client.DefaultRequestHeaders.Add("User-Agent", "Go-http-client/1.1");
+        var spec = (await Host.GetAsync("/services/web?insertDefaults=true")).Json["Spec"]!;
+        spec["UpdateConfig"]!["Order"] = "stop-first";
+        TestUsers.Expect(200, await Host.PostAsync($"/services/web/update?version={Web.Meta.Version}", spec.ToJsonString()));
+        Assert.That((Web.Spec.Update!.Order, Web.Spec.Rollback!.Order), Is.EqualTo(((UpdateOrder?)UpdateOrder.StopFirst, (UpdateOrder?)null)));
+    }
+
+    [Test]
     public async Task A_service_that_an_earlier_version_stored_keeps_stop_first()
     {
         await SucceedAsync(Create("web", "--domain a.test"));

@@ -112,14 +112,26 @@ public sealed class ResolvedDefaultsTests
             Does.Contain("db loses its default --stop-grace-period (2m0s)").And.Contain("db loses its default --single-writer"));
     }
 
-    [TestCase("Docker-Client/28.0.0", 10), TestCase("swarmnet", 120)]
-    public async Task A_client_that_writes_back_what_it_has_read_changes_nothing(string userAgent, int seconds)
+    [Test]
+    public async Task A_grace_period_of_10_s_in_a_filled_spec_replaces_the_default()
+    {
+        await _shop.SucceedAsync($"{Create} redis");
+        _shop.Host.Client.DefaultRequestHeaders.Add("User-Agent", "Go-http-client/1.1");
+        var spec = (await _shop.Host.GetAsync("/services/db?insertDefaults=true")).Json["Spec"]!;
+        spec["TaskTemplate"]!["ContainerSpec"]!["StopGracePeriod"] = 10_000_000_000;
+        TestUsers.Expect(200, await _shop.Host.PostAsync($"/services/db/update?version={Database.Meta.Version}", spec.ToJsonString()));
+        Cluster.Run();
+        Assert.That(Assigned.StopGracePeriod, Is.EqualTo(TimeSpan.FromSeconds(10)));
+    }
+
+    [TestCase("Docker-Client/28.0.0"), TestCase("swarmnet")]
+    public async Task A_client_that_writes_back_what_it_has_read_changes_nothing(string userAgent)
     {
         await _shop.SucceedAsync($"{Create} redis");
         var task = Current;
         _shop.Host.Client.DefaultRequestHeaders.Add("User-Agent", userAgent);
         var spec = (await _shop.Host.GetAsync("/services/db?insertDefaults=true")).Json["Spec"]!;
-        Assert.That(GraceIn(spec), Is.EqualTo(seconds));
+        Assert.That(GraceIn(spec), Is.EqualTo(120));
         TestUsers.Expect(200, await _shop.Host.PostAsync($"/services/db/update?version={Database.Meta.Version}", spec.ToJsonString()));
         Cluster.Run();
         Assert.That((Current.Id, Database.Spec.Template.Container.StopGracePeriod), Is.EqualTo((task.Id, (TimeSpan?)null)));

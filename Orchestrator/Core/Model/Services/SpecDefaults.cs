@@ -9,16 +9,13 @@ public static class SpecDefaults
     /// <summary>Fills in the values that apply, except for those of <see cref="ResolvedDefaults"/>.</summary>
     public static ServiceSpec Insert(ServiceSpec spec) => Insert(spec, DefaultOrder.Of(spec));
 
-    /// <summary>Fills in the values that Swarm mode would return.</summary>
-    public static ServiceSpec InsertAsSwarm(ServiceSpec spec) => Insert(spec, UpdateOrder.StopFirst);
-
     public static ServiceSpec WithStopGrace(ServiceSpec spec, ResolvedDefaults defaults) =>
         defaults.StopGrace is null ? spec : WithStopGrace(spec, defaults.StopGrace);
 
     /// <summary>A client may write back a spec that it has read with all defaults filled in. This removes the values
     /// that would then override a default of ours. For example, start-first would stay when a volume is added later,
     /// and let two tasks write to that volume at once.</summary>
-    /// <param name="shown">the stored spec as this client reads it</param>
+    /// <param name="shown">the stored spec as clients read it</param>
     public static ServiceSpec RemoveEchoed(
         ServiceSpec spec, ServiceSpec stored, ServiceSpec shown, ResolvedDefaults defaults)
     {

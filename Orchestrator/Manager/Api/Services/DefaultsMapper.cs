@@ -1,7 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Guesses;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 
@@ -13,15 +12,10 @@ internal static class DefaultsMapper
     private const string StopGraceFlag = "--stop-grace-period";
     private const string StartPeriodFlag = "--health-start-period";
 
-    /// <summary>The spec for <c>insertDefaults=true</c>. Docker's clients get the values of Swarm mode. The swarmnet
-    /// CLI gets those that apply; it sends a user agent only with POST requests.</summary>
-    public static ServiceSpec FilledSpecOf(StateSnapshot state, Service service, string userAgent)
-    {
-        var spec = state.ScaledSpecOf(service);
-        return userAgent is UserAgents.Swarmnet or ""
-            ? SpecDefaults.Insert(SpecDefaults.WithStopGrace(spec, state.DefaultsOf(service)))
-            : SpecDefaults.InsertAsSwarm(spec);
-    }
+    /// <summary>The spec for <c>insertDefaults=true</c>, with the values that apply. Had it Swarm mode's values, a
+    /// client that states one of those could not be told from one that writes this spec back.</summary>
+    public static ServiceSpec FilledSpecOf(StateSnapshot state, Service service) =>
+        SpecDefaults.Insert(SpecDefaults.WithStopGrace(state.ScaledSpecOf(service), state.DefaultsOf(service)));
 
     /// <returns>null if no such default applies</returns>
     public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service) => Wire.OrNull(
@@ -107,9 +101,6 @@ internal static class DefaultsMapper
             yield return Item("--mount", $"a volume of each replica at {path}", "a task has written to that VOLUME");
         if (keptPaths.Count == 0 && spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst)
             yield return Item("--update-order", "start-first", "the service has a domain and no writable mount");
-        var ownNames = spec.Template.Networks.SelectMany(joined => joined.Aliases.Prepend(spec.Name)).Distinct();
-        foreach (var name in ownNames.Where(HealthCheckHosts.CalledBy(spec.Template.Container).Contains))
-            yield return Item("--host", $"{name} is the task itself", "the health check calls that name");
     }
 
     private static DefaultDto Item(string setting, string value, string reason) =>

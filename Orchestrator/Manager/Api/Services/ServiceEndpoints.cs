@@ -5,6 +5,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -31,7 +32,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         List<ServiceDto> list = [];
         foreach (var service in Filter(state, http))
         {
-            var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
+            var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service) : null;
             var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
             if (http.Flag("rollout"))
@@ -80,7 +81,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var service = Lookups.Service(state, http.RouteText("id"));
         var withDefaults = http.Flag("insertDefaults");
-        var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
+        var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service) : null;
         var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
         dto.Defaults = withDefaults ? DefaultsMapper.Of(state, service) : null;
         dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now, manager.Reports) : null;
@@ -103,8 +104,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
         var options = ServiceUpdateOptions.Parse(http.Argument, RegistryHeader.Text(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        await RequestedTags.ResolveAsync(
-            context, http, body, Lookups.Service(context.RequireManager(http).State, target.Name).Spec);
+        var stored = Lookups.Service(context.RequireManager(http).State, target.Name).Spec;
+        var api = http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest;
+        NewerFields.Restore(body.TaskTemplate?.ContainerSpec, stored.Template.Container, api);
+        await RequestedTags.ResolveAsync(context, http, body, stored);
         var warnings = await services.UpdateAsync(target, body, options, http.RequestAborted);
         var dto = new ServiceUpdateResponseDto { Warnings = Wire.OrNull([.. warnings]) };
         await Respond.JsonAsync(http, dto, WireJson.Default.ServiceUpdateResponseDto);

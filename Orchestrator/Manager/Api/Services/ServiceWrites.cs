@@ -284,7 +284,7 @@ internal static class ServiceWrites
         spec = JobSchedule.WithCronSemantics(isDeployment ? IgnoredRuntimes.Omit(manager, old, spec) : spec, old.Spec);
         spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder, HasSafeDefaults = old.Spec.HasSafeDefaults };
         spec = FileVersions.WithCurrentVersions(state, spec with { MayFinish = old.Spec.MayFinish }, old.Spec);
-        var shown = DefaultsMapper.FilledSpecOf(state, old, manager.UserAgent);
+        var shown = DefaultsMapper.FilledSpecOf(state, old);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         spec = CreatedSources.Allow(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
         return next with { Spec = isDeployment ? IgnoredTuning.Omit(state, old, spec) : spec };
