@@ -5,6 +5,7 @@ using Orchestrator.NodeAgent.Clustering;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
 using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Dns;
 using Orchestrator.NodeAgent.Networks.Standalone;
 using Orchestrator.NodeAgent.Plugins;
 using Orchestrator.NodeAgent.Runtime;
@@ -42,6 +43,7 @@ public sealed partial class Agent : IDisposable
     private readonly TrustReconciler _trust;
     private readonly EngineNetworkReconciler _engineNetworks;
     private readonly StandaloneLoops _standalone; // standalone containers on cluster networks
+    private readonly CheckSocketServer _checkSocket;
     private readonly VolumeAgent _volumes;
     private readonly ImageAgent _images;
     private readonly ImageGuard _imageGuard; // protects needed images that are in no registry from a prune
@@ -105,10 +107,12 @@ public sealed partial class Agent : IDisposable
         var networks = new KnownNetworks();
         _engineNetworks = new EngineNetworkReconciler(context, networks);
         _standalone = new StandaloneLoops(context, _managers, networks);
+        _checkSocket = new CheckSocketServer(context, networks);
         networks.Changed = areNetworksChanged =>
         {
             _engineNetworks.RequestSync(isUrgent: areNetworksChanged);
             _standalone.OnNetworksChanged();
+            _checkSocket.OnNetworksChanged();
         };
 
         var lease = new ManagerLease(
@@ -167,7 +171,7 @@ public sealed partial class Agent : IDisposable
             _trust.ReconcileAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RunRemovalsAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.WriteIdentitiesAsync(stop.Token),
-            _imageGuard.RunAsync(stop.Token),
+            _imageGuard.RunAsync(stop.Token), _checkSocket.RunAsync(stop.Token),
         ];
         await AwaitAllAsync(loops, stop);
         ct.ThrowIfCancellationRequested();

@@ -51,6 +51,9 @@ public sealed record AgentOptions
     /// <summary>The network helper requests addresses for standalone containers here; empty disables that.</summary>
     public string AttachSocket { get; init; } = "";
 
+    /// <summary>The socket on which the network helper looks up the senders of DNS queries; empty for none.</summary>
+    public string CheckSocket { get; init; } = "";
+
     /// <summary>The maximum concurrent runtime calls of one kind.</summary>
     public int Parallelism { get; init; } = 16;
 

@@ -8,7 +8,7 @@ internal sealed class ContainerBackupTests : ManualTests
     [Test]
     public async Task A_backup_keeps_the_modes_of_tmpfs_mounts_and_can_be_restored([Values] bool usesOverlay2)
     {
-        const string Modes = "swarmnet exec app stat -c %a /new/cache /private /www /var/run/app";
+        const string Modes = "swarmnet exec app stat -c %a /new/cache /private /www /var/run/app /data/new/tmp";
         await StartClusterAsync(hosts: 1, overlay2Hosts: usesOverlay2 ? [1] : []);
         Assert.That(await RunAsync("docker info -f '{{.Driver}}'"), Is.EqualTo(usesOverlay2 ? "overlay2" : "overlayfs"));
         await RunAsync($"""
@@ -16,18 +16,40 @@ internal sealed class ContainerBackupTests : ManualTests
             docker commit --change 'CMD ["sleep", "3600"]' base linked:local
             {Create} --name app --user 1000 --read-only --stop-grace-period 0s --update-monitor 1s \
               --mount src=data,dst=/data --mount type=tmpfs,dst=/new/cache --mount type=tmpfs,dst=/www \
-              --mount type=tmpfs,dst=/private,tmpfs-mode=770 --mount type=tmpfs,dst=/var/run/app linked:local
+              --mount type=tmpfs,dst=/private,tmpfs-mode=770 --mount type=tmpfs,dst=/var/run/app \
+              --mount type=tmpfs,dst=/data/new/tmp linked:local
             swarmnet exec -u root app sh -c 'echo first >/data/rows'
             echo password | swarmnet secret create restic -
             swarmnet volume backup --repository {Repository} --password-secret restic data
             """);
-        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755\n1777"), "the image has only /www");
+        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755\n1777\n1777"), "the image has only /www");
 
         await RunAsync("swarmnet volume backup data");
         await AwaitAsync("swarmnet exec app cat /data/rows", "first");
-        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755\n1777"));
+        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755\n1777\n1777"));
 
         await RunAsync("swarmnet exec -u root app rm /data/rows; swarmnet volume restore data");
         await AwaitAsync("swarmnet exec app cat /data/rows", "first");
+    }
+
+    /// <summary>The engine's buffers hold a download of such a container, so its root does not stay mounted.</summary>
+    [Test]
+    public async Task A_backup_keeps_the_mode_of_a_tmpfs_in_a_container_with_few_files()
+    {
+        const string Mode = "swarmnet exec app /host/busybox stat -c %a /cache";
+        await StartClusterAsync(hosts: 1);
+        await RunAsync($"""
+            mkdir empty tools && docker cp -L "$(docker create busybox:local true):/bin/busybox" tools/busybox
+            tar -C empty -c . | docker import - empty:local
+            {Create} --name app --read-only --stop-grace-period 0s --update-monitor 1s --mount src=data,dst=/data \
+              --mount type=bind,src=$PWD/tools,dst=/host,readonly --mount type=tmpfs,dst=/cache \
+              empty:local /host/busybox sleep 3600
+            swarmnet exec app /host/busybox touch /data/rows
+            echo password | swarmnet secret create restic -
+            swarmnet volume backup --repository {Repository} --password-secret restic data
+            swarmnet volume backup data
+            """);
+        await AwaitAsync(Mode, @"\d+");
+        Assert.That(await RunAsync(Mode), Is.EqualTo("1777"));
     }
 }

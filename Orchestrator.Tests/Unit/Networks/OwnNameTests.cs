@@ -4,6 +4,7 @@ using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Dns;
 using Orchestrator.NodeAgent.Networks.Routing;
+using Orchestrator.Tests.Support.Networks;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Networks;
@@ -12,6 +13,8 @@ namespace Orchestrator.Tests.Unit.Networks;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class OwnNameTests
 {
+    private const string PublishNotReady = "swarmnet.publish-not-ready";
+
     private readonly ControlPlane _plane = NetworkedPlane.Create();
     private ServiceTask _client = null!;
     private ServiceId _db;
@@ -63,20 +66,101 @@ public sealed class OwnNameTests
         Assert.That(NameLookup.NameOf(OriginOf(_client), address), Is.EqualTo("db-1.net"));
     }
 
+    [TestCase("db"), TestCase("tasks.db"), TestCase("db.net"), TestCase("store"), TestCase("db.default.svc.cluster.local")]
+    public void A_check_reaches_only_its_own_task_while_the_program_finds_its_peers(string name)
+    {
+        Create(replicas: 2, StackLabels.Namespace);
+        var (old, next) = (Start("old", TaskState.Running), Start("next"));
+        Assert.That(Replies(next, name), Is.EqualTo((name == "tasks.db" ? AddressOf(old) : VirtualIp, AddressOf(next))));
+        _plane.ChangeTask("next", task => task with { Status = new() { State = TaskState.Running } });
+        Assert.That(Replies(old, name).Check, Is.EqualTo(AddressOf(old)), "a ready task may break later");
+    }
+
+    [TestCase("app"), TestCase("tasks.app"), TestCase("db.1")]
+    public void A_check_resolves_other_names_like_any_client(string name)
+    {
+        Create(replicas: 2, StackLabels.Namespace);
+        Start("old", TaskState.Running);
+        Assert.That(Replies(Start("next"), name).Check, Is.Null);
+    }
+
+    [Test]
+    public void A_check_can_count_the_peers_that_are_published_before_they_are_ready()
+    {
+        Create(replicas: 2, StackLabels.Namespace, spec => spec with { Labels = spec.Labels.Add(PublishNotReady, "true") });
+        var (first, second) = (Start("first"), Start("second"));
+        Assert.That(Replies(second, "tasks.db").Check, Is.EqualTo($"{AddressOf(second)} {AddressOf(first)}"));
+        Assert.That(Replies(second, "db").Check, Is.EqualTo(AddressOf(second)));
+    }
+
+    [Test]
+    public void A_fixed_host_name_keeps_its_address_when_the_task_is_replaced([Values(1, 2)] int replicas)
+    {
+        Create(replicas, StackLabels.Namespace, spec => WithHostname(spec, "Backend"));
+        Assert.That(Resolve(_client, "backend"), Is.EqualTo(VirtualIp), "before the first task");
+        var task = Start("first", TaskState.Running);
+        Assert.That(Resolve(_client, "backend"), Is.EqualTo(VirtualIp));
+        var reverse = NameLookup.NameOf(OriginOf(_client), IPAddress.Parse(AddressOf(task)))!;
+        Assert.That((reverse, Resolve(_client, reverse)), Is.EqualTo(("backend.net", AddressOf(task))));
+    }
+
+    [TestCase("stored"), TestCase("no stack"), TestCase("published"), TestCase("member")]
+    public void A_fixed_host_name_leads_to_the_task_if_peers_may_need_its_address(string kind)
+    {
+        Create(replicas: 1, kind == "no stack" ? "other" : StackLabels.Namespace, spec => WithHostname(spec, "backend") with
+        {
+            HasSafeDefaults = kind != "stored",
+            Labels = kind switch
+            {
+                "published" => spec.Labels.Add(PublishNotReady, "true"),
+                "member" => spec.Labels.Add("swarmnet.group", "ring"),
+                _ => spec.Labels,
+            },
+        });
+        _plane.AddService("peer", 0, spec => spec with { Labels = spec.Labels.Add(StackLabels.Namespace, "shop").Add("swarmnet.group", "ring") });
+        var task = Start("first");
+        Assert.That(Resolve(_client, "backend"), Is.EqualTo(AddressOf(task)));
+    }
+
+    [Test]
+    public void A_fixed_host_name_does_not_hide_another_service()
+    {
+        Create(replicas: 1, StackLabels.Namespace, spec => WithHostname(spec, "app"));
+        Start("first", TaskState.Running);
+        Assert.That(Resolve(_client, "app"), Is.EqualTo(_plane.State.Service(_client.ServiceId)!.VirtualAddresses.Single().Address));
+    }
+
+    private static ServiceSpec WithHostname(ServiceSpec spec, string name) => spec with
+    {
+        HasSafeDefaults = true, Template = spec.Template with { Container = spec.Template.Container with { Hostname = name } },
+    };
+
+    /// <returns>the addresses for the task's program, and those for its checks if they differ</returns>
+    private (string? Program, string? Check) Replies(ServiceTask task, string name)
+    {
+        var decision = ClusterResolver.Decide(OriginOf(task), DnsMessages.Ask(name, DnsMessages.A), isTcp: false, new Randomness());
+        return (AddressesIn(decision.Reply), AddressesIn(decision.CheckReply));
+
+        static string? AddressesIn(byte[]? reply) =>
+            reply is null ? null : string.Join(' ', DnsMessages.Read(reply).Records.Select(record => record.Split(' ')[0]));
+    }
+
     private static string AddressOf(ServiceTask task) => task.Addresses[0].Address;
 
-    private void Create(int replicas, string label)
+    private void Create(int replicas, string label, Func<ServiceSpec, ServiceSpec>? change = null)
     {
+        change ??= spec => spec;
         _plane.AddNetwork("net");
         _plane.AddNetworkedNode("one", 1);
-        _db = _plane.AddService("db", replicas, spec => spec with
+        _db = _plane.AddService("db", replicas, spec => change(spec with
         {
             Labels = spec.Labels.Add(label, "shop"),
             Template = spec.Template with
             {
-                Networks = [new() { Network = "net-net" }], Container = spec.Template.Container with { Hostname = "db-{{.Task.Slot}}" },
+                Networks = [new() { Network = "net-net", Aliases = ["store"] }],
+                Container = spec.Template.Container with { Hostname = "db-{{.Task.Slot}}" },
             },
-        });
+        }));
         _client = _plane.AddNetworkedTask(_plane.AddNetworkedService("app", networks: "net"), "client", "one");
     }
 
@@ -87,5 +171,5 @@ public sealed class OwnNameTests
     private DnsOrigin OriginOf(ServiceTask task) =>
         DnsOrigin.Of(DnsTables.Of(View, View.Networks.Values, []), IPAddress.Parse(AddressOf(task)), _ => null);
 
-    private string Resolve(ServiceTask task) => string.Join(' ', NameLookup.Find(OriginOf(task), "db")!.Addresses.V4);
+    private string Resolve(ServiceTask task, string name = "db") => string.Join(' ', NameLookup.Find(OriginOf(task), name)!.Addresses.V4);
 }

@@ -10,9 +10,6 @@ public sealed class SingleHostHabitsTests
 
     [TestCase("a: {image: a, network_mode: host}, b: {image: b, ports: ['127.0.0.1:80:80']}", "only on the same node", true)]
     [TestCase($"a: {{image: a, network_mode: host, {Pinned}}}, b: {{image: b, ports: ['127.0.0.1:80:80'], {Pinned}}}", "only on the same node", false)]
-    [TestCase("a: {image: app, hostname: back}, b: {image: 'nginx:1'}", "use the name a there", true)]
-    [TestCase("a: {image: app, hostname: back, networks: {default: {aliases: [back]}}}, b: {image: nginx}", "use the name a", false)]
-    [TestCase("a: {image: app, hostname: back}, b: {image: app}", "use the name a there", false)]
     [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock']}", "attachable: true", true)]
     [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}", "attachable: true", false)]
     public void A_file_that_needs_one_host_gets_a_warning(string services, string warning, bool isExpected)

@@ -101,6 +101,7 @@ internal sealed class RunningNode : IAsyncDisposable
             LocalManager = node.Manager?.LocalAddress,
             BootstrapManagers = [.. node.Manager?.Replica.OtherManagers ?? [], .. node.State.Managers],
             AttachSocket = Path.Combine(context.Paths.Networks, HelperOptions.AttachSocketFile),
+            CheckSocket = Path.Combine(context.Paths.Networks, HelperOptions.CheckSocketFile),
             NodeRemoved = events.Removed,
             Encryption = context.Encryption,
             // In a CA rotation, a manager trusts new root certificates only once its Raft snapshot has them.

@@ -50,7 +50,7 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
     private async Task<ProbeResult> RunAsync(
         ContainerObservation container, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
-        var end = await runtime.ExecuteAsync(container.ContainerId, command, timeout, ct);
+        var end = await runtime.ProbeAsync(container.ContainerId, command, timeout, ct);
         var detail = end.ExitCode != 0 && await Redact(end.LastLine, ct) is { Length: > 0 } shown ? $": {shown}" : "";
         return end.ExitCode switch
         {

@@ -43,6 +43,14 @@ public interface IContainerRuntime : IAsyncDisposable
     Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct);
 
+    /// <summary>Like <see cref="ExecuteAsync"/>, for a command that counts as a check while it runs.</summary>
+    Task<ExecResult> ProbeAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct) =>
+        ExecuteAsync(containerId, command, timeout, ct);
+
+    /// <summary>Whether a running health check or probe, or one of its descendants, has bound the port.</summary>
+    Task<bool> IsOfCheckAsync(TaskPort port, CancellationToken ct) => Task.FromResult(false);
+
     /// <summary>Null if there is no such container.</summary>
     Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct);
 

@@ -364,7 +364,6 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         var ready = await agent.Network.PrepareAsync(networks, ct);
         return runtimeTask with
         {
-            Container = HealthCheckHosts.AddTo(runtimeTask.Container, task.ServiceName, task.Networks),
             Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntimeNetwork)],
             ResolverFile = ready.ResolverFile,
         };

@@ -22,10 +22,6 @@ internal static class SingleHostAssumptions
             if (service.Spec.EndpointSpec?.Ports?.FirstOrDefault(IsFixedOnAddress) is { } port)
                 problems.Warning(service.Location, $"services.{service.Key}.ports", "each replica needs its own node, "
                     + $"because the port is published on {port.HostIp}: add nodes, or run one replica");
-        if (services.FirstOrDefault(ResolvesNamesOnce) is { } proxy)
-            foreach (var service in services.Where(service => service != proxy && HasUnstableHostname(service)))
-                problems.Warning(service.Location, $"services.{service.Key}.hostname", "this name gets a new address "
-                    + $"with each task, and {proxy.Key} may resolve it only once: use the name {service.Key} there");
         var unattachable = networks.Where(network => network.Spec is { Attachable: false })
             .Select(network => network.Name).ToList();
         foreach (var service in services
@@ -33,21 +29,6 @@ internal static class SingleHostAssumptions
             problems.Warning(service.Location, $"services.{service.Key}", "containers that it starts through Docker's "
                 + "socket cannot join its networks: if they must, give a new network attachable: true");
     }
-
-    private static bool ResolvesNamesOnce(PlannedService service) =>
-        ImageOf(service.Spec) is "nginx" or "nginx-unprivileged" or "openresty" or "haproxy";
-
-    /// <summary>The service's name and its aliases have a stable address, unlike a host name.</summary>
-    private static bool HasUnstableHostname(PlannedService service)
-    {
-        var task = service.Spec.TaskTemplate!;
-        var stableNames = (task.Networks ?? []).SelectMany(network => network.Aliases ?? []).Append(service.Key);
-        return task.ContainerSpec!.Hostname is { Length: > 0 } name && !name.Contains('{', StringComparison.Ordinal)
-            && !stableNames.Contains(name, StringComparer.OrdinalIgnoreCase);
-    }
-
-    private static string? ImageOf(ServiceSpecDto spec) =>
-        spec.TaskTemplate!.ContainerSpec!.Image?.Split('/')[^1].Split(':', '@')[0];
 
     private static bool MayStartContainers(PlannedService service) =>
         (service.Spec.TaskTemplate!.ContainerSpec!.Mounts ?? [])

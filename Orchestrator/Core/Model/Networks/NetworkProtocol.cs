@@ -161,6 +161,9 @@ public sealed record RoutedService
 
     /// <summary>The starting task that peers may reach while no task is ready; null if there is none.</summary>
     [Key(13)] public TaskId? Starting { get; init; }
+
+    /// <summary>The host name of all its tasks, if that resolves to the virtual IP; otherwise empty.</summary>
+    [Key(14)] public string Hostname { get; init; } = "";
 }
 
 /// <summary>A Kubernetes Service: a DNS name, and usually a virtual IP, for the tasks of some services.</summary>

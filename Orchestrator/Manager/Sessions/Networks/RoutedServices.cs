@@ -33,6 +33,7 @@ internal static class RoutedServices
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
             IsSingle = SingleReplicas.IsSingle(state, service),
+            Hostname = TaskAliases.SharedHostnameOf(state, service),
             Http = HttpServices.Of(state, effective),
             Policy = NetworkPolicies.Of(state, service),
             Primary = service.PrimaryAddresses.IsEmpty ? null : Primaries.Of(state, service.Id)?.Id,

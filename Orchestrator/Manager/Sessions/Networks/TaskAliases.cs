@@ -1,3 +1,6 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
 
@@ -15,6 +18,18 @@ internal static class TaskAliases
             ? [id[..ShortId]]
             : [];
         return Hostname(task, spec, node) is { Length: > 0 } hostname ? names.Add(hostname) : names;
+    }
+
+    /// <summary>A Compose file's fixed <c>hostname</c> is one more name of the service, and clients such as nginx
+    /// resolve it only once. Members of a cluster identify each other by their own addresses instead.</summary>
+    /// <returns>empty if the host name must lead to the tasks themselves</returns>
+    public static string SharedHostnameOf(StateSnapshot state, Service service)
+    {
+        var (spec, name) = (service.Spec, service.Spec.Template.Container.Hostname);
+        var isShared = name.Length > 0 && !name.Contains('{') && spec.HasSafeDefaults
+            && spec.Labels.ContainsKey(StackLabels.Namespace) && !spec.Labels.ContainsKey(WorkloadLabels.Origin)
+            && !ServiceOptions.PublishNotReady.Of(spec) && ServiceGroups.OthersOf(state, service).IsEmpty;
+        return isShared ? name : "";
     }
 
     private static string Hostname(ServiceTask task, ServiceSpec spec, Node node)

@@ -33,7 +33,20 @@ internal static class ClusterResolver
             return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskTtl) is { } record
                 ? Answer(query, [record], maxBytes)
                 : Forward(origin, query);
-        return Resolve(origin, query, maxBytes, random);
+        var decision = Resolve(origin, query, maxBytes, random);
+        return DiffersForChecks(origin, query)
+            ? decision with { CheckReply = Resolve(origin with { IsCheck = true }, query, maxBytes, random).Reply }
+            : decision;
+    }
+
+    private static bool DiffersForChecks(DnsOrigin origin, DnsQuery query)
+    {
+        if (origin.Caller?.Checks is null || query.Type is not (DnsReply.TypeA or DnsReply.TypeAaaa or AnyType)
+            || NameLookup.Find(origin with { IsCheck = true }, query.Name) is not { } forChecks)
+            return false;
+        var addresses = AddressesOf(forChecks, query.Type);
+        return (forChecks.IsOrdered && addresses.Length > 1)
+            || !addresses.SequenceEqual(AddressesOf(NameLookup.Find(origin, query.Name), query.Type));
     }
 
     /// <summary>Follows the cluster's CNAME records, then answers or forwards the query for the last name.</summary>
@@ -88,10 +101,16 @@ internal static class ClusterResolver
 
         // Only a Kubernetes-style Service has Endpoints. It can be removed or shadowed, so it gets the short TTL.
         var ttl = found.Addresses.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
-        var addresses = (type is DnsReply.TypeA or AnyType ? found.Addresses.V4 : [])
-            .Concat(type is DnsReply.TypeAaaa or AnyType ? found.Addresses.V6 : []);
-        return Shuffled([.. addresses], random).Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
+        var addresses = AddressesOf(found, type);
+        return (found.IsOrdered ? addresses : Shuffled(addresses, random))
+            .Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
     }
+
+    private static string[] AddressesOf(FoundName? found, int type) => found is null ? [] :
+    [
+        .. type is DnsReply.TypeA or AnyType ? found.Addresses.V4 : [],
+        .. type is DnsReply.TypeAaaa or AnyType ? found.Addresses.V6 : [],
+    ];
 
     /// <summary>The address in <c>5.1.0.10.in-addr.arpa</c>, or in the 32 digits before <c>ip6.arpa</c>.</summary>
     private static IPAddress? ParseReverseName(string name)
@@ -124,4 +143,7 @@ internal readonly record struct DnsDecision(byte[]? Reply = null, DnsQuery? Upst
 {
     /// <summary>Set if <see cref="Upstream"/> is about the target of a CNAME record.</summary>
     internal DnsAlias? Alias { get; init; }
+
+    /// <summary>Replaces <see cref="Reply"/> if a health check or probe has sent the query; null if equal.</summary>
+    internal byte[]? CheckReply { get; init; }
 }

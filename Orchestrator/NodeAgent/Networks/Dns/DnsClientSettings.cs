@@ -28,7 +28,10 @@ internal sealed class DnsClientSettings(
             preparedUpstreams.Add(task.Task, upstreams);
             var addresses = task.Addresses.ToArray();
             SetZonesAndUpstreams(addresses, stack: "", ns: null, task.IsStandalone, upstreams);
-            SetTask(addresses, new(Stack: "", Self: null, _ownServices.Of(task.Service, addresses)));
+            SetTask(addresses, new(Stack: "", Self: null, _ownServices.Of(task.Service, addresses))
+            {
+                Checks = _ownServices.CheckNamesOf(task.Task, task.Service, addresses),
+            });
         }
 
         // The view's tasks are added last and win, because `prepared` may list a stopped task whose IP was reused.
@@ -41,7 +44,10 @@ internal sealed class DnsClientSettings(
             NetworkAddress[] addresses = [.. task.Addresses];
             SetZonesAndUpstreams(addresses, stack, task.Namespace, task.IsStandalone, upstreams);
             var kubeStack = view.Names.IsEmpty ? "" : stack; // only lookups of Kubernetes Services use it
-            SetTask(addresses, new(kubeStack, FqdnOf(task), _ownServices.Of(task.Service, addresses)));
+            SetTask(addresses, new(kubeStack, FqdnOf(task), _ownServices.Of(task.Service, addresses))
+            {
+                Checks = _ownServices.CheckNamesOf(task.Id, task.Service, addresses),
+            });
         }
     }
 
@@ -66,7 +72,7 @@ internal sealed class DnsClientSettings(
     private void SetTask(NetworkAddress[] addresses, DnsIdentity task)
     {
         foreach (var ip in IpsOf(addresses))
-            if (task is { Stack: "", Self: null, Service: null })
+            if (task is { Stack: "", Self: null, Service: null, Checks: null })
                 TasksByIp.Remove(ip);
             else
                 TasksByIp[ip] = task;

@@ -11,6 +11,9 @@ internal sealed record DnsOrigin(DnsZone[] Networks, DnsForwarding? Client, Clie
     /// <summary>The task's identity for split-horizon DNS; null unless some names resolve differently for it.</summary>
     internal DnsIdentity? Caller { get; init; }
 
+    /// <summary>The query comes from one of the task's health checks or probes.</summary>
+    internal bool IsCheck { get; init; }
+
     /// <summary>Queries could leak data out of an internal network, so an unknown sender counts as internal.</summary>
     internal bool IsInternal => Networks.All(network => network.Internal);
 

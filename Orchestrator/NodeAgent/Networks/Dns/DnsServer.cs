@@ -19,6 +19,8 @@ internal sealed class DnsServer(
     private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, int> _open = [];
 
+    public required CheckSocketClient Checks { get; init; }
+
     /// <summary>Runs until cancelled. Queries that have arrived by then are still served.</summary>
     internal async Task ServeDatagramsAsync(Socket socket, CancellationToken ct)
     {
@@ -43,10 +45,10 @@ internal sealed class DnsServer(
             var message = buffer[..received.ReceivedBytes];
             var origin = originOf(client.Address);
             var decision = ClusterResolver.Decide(origin, message, isTcp: false, random);
-            if (decision.Reply is { } reply)
+            if (decision is { Reply: { } reply, CheckReply: null })
                 inFlight.Track(SendAsync(socket, client, reply));
-            else if (decision.Upstream is not null)
-                TryStart(client.Address, () => ForwardAsync(socket, client, origin, decision));
+            else if (decision is not { Reply: null, Upstream: null })
+                TryStart(client.Address, () => RespondLaterAsync(socket, client, origin, decision));
         }
     }
 
@@ -57,11 +59,11 @@ internal sealed class DnsServer(
     private void StartOrClose(Socket connection, CancellationToken ct)
     {
         if (connection.RemoteEndPoint is not IPEndPoint client
-            || !TryStart(client.Address, () => ServeAsync(connection, client.Address, ct)))
+            || !TryStart(client.Address, () => ServeAsync(connection, client, ct)))
             connection.Dispose();
     }
 
-    private async Task ServeAsync(Socket connection, IPAddress client, CancellationToken ct)
+    private async Task ServeAsync(Socket connection, IPEndPoint client, CancellationToken ct)
     {
         using (connection)
             do
@@ -69,12 +71,9 @@ internal sealed class DnsServer(
                 using var idle = new CancellationTokenSource(IdleTimeout, time);
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
-                var origin = originOf(client);
+                var origin = originOf(client.Address);
                 var decision = ClusterResolver.Decide(origin, message, isTcp: true, random);
-                var reply = decision.Upstream is not null
-                    ? await QueryUpstreamAsync(origin, decision, isStream: true)
-                    : decision.Reply;
-                if (reply is null)
+                if (await ReplyAsync(client, origin, decision, isStream: true) is not { } reply)
                     return;
                 using var slow = new CancellationTokenSource(IdleTimeout, time);
                 await DnsStream.WriteAsync(connection, reply, slow.Token);
@@ -82,12 +81,21 @@ internal sealed class DnsServer(
             while (!ct.IsCancellationRequested);
     }
 
-    private async Task ForwardAsync(Socket socket, IPEndPoint client, DnsOrigin origin, DnsDecision decision) =>
-        await SendAsync(socket, client, await QueryUpstreamAsync(origin, decision, isStream: false));
-
-    private async Task<byte[]> QueryUpstreamAsync(DnsOrigin origin, DnsDecision decision, bool isStream)
+    private async Task RespondLaterAsync(Socket socket, IPEndPoint client, DnsOrigin origin, DnsDecision decision)
     {
-        var reply = await upstreams.QueryAsync(origin, decision.Upstream!, isStream, CancellationToken.None);
+        if (await ReplyAsync(client, origin, decision, isStream: false) is { } reply)
+            await SendAsync(socket, client, reply);
+    }
+
+    /// <returns>null if the query is dropped</returns>
+    private async Task<byte[]?> ReplyAsync(IPEndPoint client, DnsOrigin origin, DnsDecision decision, bool isStream)
+    {
+        if (decision.CheckReply is not null
+            && await Checks.IsOfCheckAsync(new(new(origin.Caller!.Checks!.TaskId), client.Port, isStream)))
+            return decision.CheckReply;
+        if (decision.Upstream is not { } query)
+            return decision.Reply;
+        var reply = await upstreams.QueryAsync(origin, query, isStream, CancellationToken.None);
         return decision.Alias?.Complete(reply) ?? reply;
     }
 

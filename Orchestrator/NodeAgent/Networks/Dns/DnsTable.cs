@@ -42,7 +42,20 @@ public sealed record DnsForwarding(
 /// <summary>The querying task's own stack, name and service.</summary>
 /// <param name="Stack">empty outside of stacks</param>
 /// <param name="Self">null if the task has no subdomain</param>
-public sealed record DnsIdentity(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
+public sealed record DnsIdentity(string Stack, DnsSelf? Self, DnsOwnService? Service = null)
+{
+    /// <summary>Null if the task's service is unknown.</summary>
+    public DnsCheckNames? Checks { get; init; }
+}
+
+/// <summary>The names that lead a task's health checks and probes to the task itself.</summary>
+/// <param name="Networks">by the network's name</param>
+/// <param name="ListsStartingPeers">the service publishes tasks that are not ready, so that they can meet</param>
+public sealed record DnsCheckNames(string TaskId, Dictionary<string, DnsOwnNames> Networks, bool ListsStartingPeers);
+
+/// <param name="Names">the service's name and aliases, in lowercase</param>
+/// <param name="Addresses">of the task</param>
+public sealed record DnsOwnNames(string[] Names, AddressRecords Addresses);
 
 /// <summary>When a task queries its own service's name, it gets these addresses instead of the ready tasks'.</summary>
 /// <param name="Addresses">by the network's name</param>

@@ -7,6 +7,7 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
 {
     private readonly Dictionary<string, AddressRecords> _zone = new(StringComparer.Ordinal);
     private readonly List<(string Name, NetworkAddress Address)> _unreadyVips = []; // of services without ready tasks
+    private readonly List<(string Name, NetworkAddress Address)> _hostnameVips = [];
 
     public Dictionary<string, AddressRecords> Build(
         IEnumerable<RoutedService> services, IEnumerable<RoutedTask> candidates)
@@ -66,6 +67,8 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
         var isVirtual = endpoint.Address.Length > 0; // Docker's endpoint mode vip, as opposed to dnsrr
         var isUnready = isVirtual && !tasks.Any(pair => pair.Task.IsReady);
         var vip = new NetworkAddress { Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6 };
+        if (isVirtual && service.Hostname.Length > 0)
+            _hostnameVips.Add((service.Hostname.ToLowerInvariant(), vip));
         var addresses = isVirtual
             ? Records(isUnready ? [] : [vip], isVirtual: true)
             : Records(taskIps);
@@ -97,13 +100,19 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
 
     private void AddHostnameRecords(TaskOnNetwork[] tasks)
     {
+        var shared = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var vips in _hostnameVips.ToLookup(entry => entry.Name, entry => entry.Address))
+            if (_zone.TryAdd(vips.Key, Records(vips)))
+                shared.Add(vips.Key);
         var hosts = tasks.Where(pair => !pair.Task.IsStandalone)
             .SelectMany(pair => pair.Task.Aliases, (pair, alias) => (Alias: alias, Owner: pair))
             .GroupBy(host => host.Alias.ToLowerInvariant(), host => host.Owner);
         foreach (var host in hosts)
         {
             var best = host.Min(pair => Rank(pair.Task));
-            _zone.TryAdd(host.Key, Records(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address)));
+            // Reverse lookups return HOSTNAME.NETWORK, and servers verify that it leads back to the client.
+            var name = shared.Contains(host.Key) ? $"{host.Key}.{network.Name.ToLowerInvariant()}" : host.Key;
+            _zone.TryAdd(name, Records(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address)));
         }
     }
 

@@ -107,11 +107,28 @@ internal static class NameLookup
         // A task may get other addresses for its own service, so that it finds itself and its peers before it is ready.
         if (origin.Caller?.Service is { } ownService && named?.Owner == ownService.Id)
             named = ownService.Addresses.GetValueOrDefault(network.Name, named);
-        var dockerName = named is null ? null : new FoundName(named);
+        var dockerName = ResolveForCheck(origin, network, name) ?? (named is null ? null : new FoundName(named));
         if (network.Namespace is not { } ns || (dockerName is not null && name.Contains('.')))
             return dockerName;
         return ResolveOwnHostName(origin, $"{name}.{ns}")
             ?? ResolveKubeService(origin, network, name, ns) ?? dockerName;
+    }
+
+    /// <summary>Leads a check from its own service's names to its own task, because another replica would pass it. A
+    /// list of starting peers stays complete, since a check may count them. The task then comes first.</summary>
+    /// <returns>null for other clients and names</returns>
+    private static FoundName? ResolveForCheck(DnsOrigin origin, DnsZone network, string name)
+    {
+        if (origin is not { IsCheck: true, Caller.Checks: { } checks }
+            || !checks.Networks.TryGetValue(network.Name, out var own)
+            || !own.Names.Any(ownName => name == ownName || name == $"tasks.{ownName}"))
+            return null;
+        if (!checks.ListsStartingPeers || network.Records.GetValueOrDefault(name) is not { IsVirtual: false } peers)
+            return new FoundName(own.Addresses);
+        return new FoundName(new([.. own.Addresses.V4.Union(peers.V4)], [.. own.Addresses.V6.Union(peers.V6)]))
+        {
+            IsOrdered = true,
+        };
     }
 
     /// <param name="name"><c>NAME.NETWORK</c></param>
@@ -137,7 +154,7 @@ internal static class NameLookup
             // A service of another namespace is listed as NAME.NAMESPACE under the domain for shared networks.
             var key = network.Namespace == ns ? name : $"{qualified}.{SharedNetworkNames.Domain}";
             if (network.Records.GetValueOrDefault(key) is { IsService: true } service)
-                return new FoundName(service);
+                return ResolveForCheck(origin, network, key) ?? new FoundName(service);
         }
         return null;
     }
@@ -197,6 +214,9 @@ internal static class NameLookup
 
 internal sealed record FoundName(AddressRecords Addresses)
 {
+    /// <summary>The addresses must not be shuffled.</summary>
+    public bool IsOrdered { get; init; }
+
     /// <summary>The target of its CNAME record; empty if it has none.</summary>
     public string Alias { get; init; } = "";
 

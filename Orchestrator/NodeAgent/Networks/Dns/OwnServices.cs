@@ -26,4 +26,19 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
                 addresses.TryAdd(network.Name.ToLowerInvariant(), AddressRecords.Of(group, network));
         return new DnsOwnService(service.Id.Value, addresses);
     }
+
+    /// <param name="own">the addresses of the task</param>
+    public DnsCheckNames? CheckNamesOf(TaskId task, ServiceId? id, NetworkAddress[] own)
+    {
+        if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service)
+            return null;
+        var byNetwork = new Dictionary<string, DnsOwnNames>(StringComparer.Ordinal);
+        foreach (var endpoint in service.Endpoints)
+            if (networks.TryGetValue(endpoint.Network, out var network) && !network.Ingress
+                && Array.Find(own, joined => joined.Network == network.Id) is { } address)
+                byNetwork.TryAdd(network.Name.ToLowerInvariant(), new(
+                    [.. endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant())],
+                    AddressRecords.Of([address], network)));
+        return byNetwork.Count == 0 ? null : new(task.Value, byNetwork, service.PublishesNotReady);
+    }
 }

@@ -92,7 +92,10 @@ public sealed class Helper(HelperOptions options, string configHash, TimeProvide
             : null;
         var upstreams = new DnsUpstreams(new DnsForwarder(servers, random, time), engine);
         var namespaces = new ClientNamespaces(options.DnsTableFile);
-        return new(sender => DnsOrigin.Of(dnsTable.Current, sender, namespaces.Find), upstreams, work, random, time);
+        return new(sender => DnsOrigin.Of(dnsTable.Current, sender, namespaces.Find), upstreams, work, random, time)
+        {
+            Checks = new(options.CheckSocket, time),
+        };
     }
 
     /// <summary>Completes when the PID file names another helper, or is deleted as the node leaves.</summary>

@@ -9,12 +9,16 @@ public sealed record HelperOptions(
 {
     public const string Command = "network-helper";
     public const string AttachSocketFile = "attach.sock";
+    public const string CheckSocketFile = "check.sock";
 
     /// <summary>The runtime directory of the proxy that the helper supervises; empty if there is no proxy.</summary>
     public string ProxyDirectory { get; init; } = "";
 
     /// <summary>The socket on which the daemon serves standalone containers' join and leave requests.</summary>
     public string AttachSocket => Path.Combine(Directory, AttachSocketFile);
+
+    /// <summary>The socket on which the daemon reports whether a health check has sent a DNS query.</summary>
+    internal string CheckSocket => Path.Combine(Directory, CheckSocketFile);
 
     internal string PidFile => Path.Combine(Directory, "helper");
 

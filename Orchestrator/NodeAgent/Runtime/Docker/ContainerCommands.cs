@@ -7,8 +7,10 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
 {
     /// <inheritdoc cref="IContainerRuntime.ExecuteAsync"/>
+    /// <param name="checks">lists the command while it runs; null unless it is a probe</param>
     public async Task<ExecResult> RunAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, ContainerChecks? checks,
+        CancellationToken ct)
     {
         var parameters = new Engine.ContainerExecCreateParameters
         {
@@ -16,6 +18,19 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
         };
         var id = (await client.RequestAsync(
             (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, parameters, token), ct)).ID;
+        checks?.AddProbe(id);
+        try
+        {
+            return await RunExecAsync(containerId, id, timeout, ct);
+        }
+        finally
+        {
+            checks?.RemoveProbe(id);
+        }
+    }
+
+    private async Task<ExecResult> RunExecAsync(string containerId, string id, TimeSpan timeout, CancellationToken ct)
+    {
         var output = new OutputTail();
         using var stream = await client.RequestAsync(
             (docker, token) => docker.Exec.StartContainerExecAsync(id, new(), token), ct);

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The host directories of a stopped container's overlay file system.</summary>
+/// <summary>The host directories of a container's overlay file system.</summary>
 /// <param name="upper">the writable layer</param>
 /// <param name="lower">the image's layers from the top, separated by colons</param>
 internal sealed class ContainerLayers(string upper, string lower)
@@ -17,6 +17,27 @@ internal sealed class ContainerLayers(string upper, string lower)
         if (ResolveLinks(containerPath) is not { } names || Find(_image, names) is { Kind: PathKind.Directory })
             return null;
         return Find(upper, names) is { Kind: PathKind.Directory } entry ? entry.HostPath : null;
+    }
+
+    /// <summary>Opens each directory without following a link, because a running container may replace one.</summary>
+    /// <exception cref="IOException">a system call failed</exception>
+    public void SetModeIfAdded(string containerPath, UnixFileMode mode)
+    {
+        if (FindAddedDirectory(containerPath) is not { } path)
+            return;
+        using var root = VolumeEntry.OpenRoot(upper);
+        SetMode(root, Path.GetRelativePath(upper, path).Split('/'), mode);
+    }
+
+    private static void SetMode(VolumeEntry parent, ReadOnlySpan<string> names, UnixFileMode mode)
+    {
+        using var entry = parent.Open(names[0]);
+        if (entry is not { IsDirectory: true })
+            return;
+        if (names.Length == 1)
+            entry.ChangeMode(mode);
+        else
+            SetMode(entry, names[1..], mode);
     }
 
     /// <returns>the components of the path, which stays within the container; null for a loop</returns>

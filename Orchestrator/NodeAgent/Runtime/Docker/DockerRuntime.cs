@@ -34,6 +34,8 @@ public sealed class DockerRuntime(
     private readonly EventWatcher _events = new(client, cluster, time, log);
     private readonly ContainerLogReader _logs = new(client);
     private readonly ContainerCommands _commands = new(client, time);
+    private readonly ContainerChecks _checks = new(client);
+    private readonly TmpfsMountPoints _tmpfs = new(client, time, log);
     private readonly OwnedContainers _ownedContainers = new();
     private readonly ContainerProcesses _processes = new();
     private readonly EngineShutdown _shutdown = new(client, time);
@@ -62,6 +64,8 @@ public sealed class DockerRuntime(
                 ? _pods.CreateAsync(_creator, task, roleInPod, ct)
                 : _creator.CreateAsync(task, ct));
             _ownedContainers.AddConnected(id);
+            if (task.Container.Mounts.Any(mount => mount.Type == MountType.Tmpfs))
+                _tmpfs.Track(id);
             await RequireNoForeignServerAsync(task, id, ct);
             return id;
         }
@@ -77,7 +81,7 @@ public sealed class DockerRuntime(
     public async Task RestartAsync(string containerId, CancellationToken ct)
     {
         var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
-        await new TmpfsMountPoints(client, log).RepairAsync(container, ct);
+        await _tmpfs.BeforeRestartAsync(container, ct);
         await StartAsync(containerId, ct);
     }
 
@@ -88,9 +92,12 @@ public sealed class DockerRuntime(
             var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
             await _networkConnector.CompleteAsync(container, ct);
             _ownedContainers.AddConnected(containerId);
+            if (TmpfsMountPoints.AreNeededBy(container))
+                _tmpfs.Track(containerId);
         }
         _creator.Subpaths.Prepare(containerId);
         _imageVolumes.BeforeStart(containerId);
+        await _tmpfs.BeforeStartAsync(containerId, ct);
         try
         {
             await SendStartAsync(containerId, ct);
@@ -104,6 +111,11 @@ public sealed class DockerRuntime(
                 throw;
             await SendStartAsync(containerId, ct);
         }
+        finally
+        {
+            _checks.OnContainerStarted();
+        }
+        await _tmpfs.AfterStartAsync(containerId, ct);
     }
 
     public async Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct)
@@ -133,6 +145,7 @@ public sealed class DockerRuntime(
         foreach (var volume in anonymous[true].Any() ? anonymous[false] : [])
             await _volumes.RemoveIfUnusedAsync(volume.Name!, ct);
         _imageVolumes.Forget(containerId);
+        _tmpfs.Forget(containerId);
         _ownedContainers.Remove(containerId);
         _creator.Subpaths.Release(containerId);
         await _creator.Networks.RetryPruneAsync(ct);
@@ -142,8 +155,17 @@ public sealed class DockerRuntime(
         string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
         await RequireOwnedAsync(containerId, ct);
-        return await _commands.RunAsync(containerId, command, timeout, ct);
+        return await _commands.RunAsync(containerId, command, timeout, checks: null, ct);
     }
+
+    public async Task<ExecResult> ProbeAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
+    {
+        await RequireOwnedAsync(containerId, ct);
+        return await _commands.RunAsync(containerId, command, timeout, _checks, ct);
+    }
+
+    public Task<bool> IsOfCheckAsync(TaskPort port, CancellationToken ct) => _checks.HoldAsync(port, this, ct);
 
     public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct)
     {

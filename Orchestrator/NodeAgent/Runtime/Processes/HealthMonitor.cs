@@ -4,7 +4,7 @@ using System.ComponentModel;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Runs health checks. Results are not saved: after a daemon restart, tasks are "starting" again.</summary>
-internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsyncDisposable
+internal sealed class HealthMonitor(ChangeFeed feed, RunningChecks checks, TimeProvider time) : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, WatchedContainer> _entries = new(StringComparer.Ordinal);
 
@@ -20,7 +20,7 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
                 HealthOutput = _entries.GetValueOrDefault(observed.ContainerId)?.Output ?? "",
             };
         var entry = _entries.GetOrAdd(observed.ContainerId, static _ => new WatchedContainer());
-        entry.Start(token => new HealthProbe(plan, observed.Pid, time, line => entry.Output = line).RunAsync(
+        entry.Start(token => new HealthProbe(plan, observed.Pid, checks, time, line => entry.Output = line).RunAsync(
             observed.StartedAt ?? time.GetUtcNow(), health => Report(observed.ContainerId, entry, health), token));
         var newMounts = plan.Sandbox.Mounts.Where(mount => plan.NewMounts.Contains(mount.Target))
             .Select(mount => new NewMount(mount.Target, mount.Directory));
@@ -102,12 +102,13 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 }
 
 /// <param name="onOutput">gets the last line of each failed check</param>
-internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, Action<string> onOutput)
+internal sealed class HealthProbe(
+    ProcessPlan plan, int pid, RunningChecks checks, TimeProvider time, Action<string> onOutput)
 {
     private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DefaultStartInterval = TimeSpan.FromSeconds(5);
 
-    private readonly TaskCommand _command = new(plan, pid);
+    private readonly TaskCommand _command = new(plan, pid, checks);
 
     internal async Task RunAsync(DateTimeOffset startedAt, Action<ContainerHealth> report, CancellationToken ct)
     {

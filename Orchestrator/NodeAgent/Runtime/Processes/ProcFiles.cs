@@ -52,6 +52,13 @@ internal static class ProcFiles
                 yield return entry;
     }
 
+    /// <summary>Reads no other process, unless the kernel lacks <c>CONFIG_PROC_CHILDREN</c>.</summary>
+    internal static IEnumerable<int> Children(int pid) => File.Exists("/proc/thread-self/children")
+        ? FileErrors.OrElse(() => Directory.GetDirectories($"/proc/{pid}/task"), [])
+            .SelectMany(thread => TryRead($"{thread}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Select(child => int.Parse(child))
+        : All().Where(entry => entry.Parent == pid).Select(entry => entry.Pid);
+
     internal static List<ProcEntry> Descendants(int pid)
     {
         var children = All().ToLookup(entry => entry.Parent);

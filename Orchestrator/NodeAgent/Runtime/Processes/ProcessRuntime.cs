@@ -24,6 +24,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly HealthMonitor _health;
     private readonly ShimLauncher _launcher;
     private readonly Lazy<CgroupHost> _cgroups = new(() => CgroupHost.Detect());
+    private readonly RunningChecks _checks = new();
     private readonly KeyedLock _locks = new();
     private readonly SemaphoreSlim _planning = new(1);
     private int _warned;
@@ -37,7 +38,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         _mounts = new MountPlanner(_volumes, _inspector);
         _stopper = new TaskStopper(_inspector, time);
         _feed = new ChangeFeed(options.Root, time);
-        _health = new HealthMonitor(_feed, time);
+        _health = new HealthMonitor(_feed, _checks, time);
         _launcher = new ShimLauncher(options, time);
     }
 
@@ -138,8 +139,19 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
     }
 
-    public async Task<ExecResult> ExecuteAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
+    public Task<ExecResult> ExecuteAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct) =>
+        RunAsync(containerId, command, timeout, checks: null, ct);
+
+    public Task<ExecResult> ProbeAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct) =>
+        RunAsync(containerId, command, timeout, _checks, ct);
+
+    public Task<bool> IsOfCheckAsync(TaskPort port, CancellationToken ct) => Task.FromResult(_checks.Hold(port));
+
+    private async Task<ExecResult> RunAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, RunningChecks? checks,
+        CancellationToken ct)
     {
         var plan = _inspector.RequirePlan(containerId);
         var observed = _inspector.Observe(plan);
@@ -147,7 +159,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
         try
         {
-            return await new TaskCommand(plan, observed.Pid).RunAsync(command, LongDelay.Capped(timeout), _time, ct);
+            return await new TaskCommand(plan, observed.Pid, checks)
+                .RunAsync(command, LongDelay.Capped(timeout), _time, ct);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {

@@ -5,7 +5,8 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Like <c>docker exec</c> for a host process task: same network, environment, directory and user.</summary>
-internal sealed class TaskCommand(ProcessPlan plan, int pid)
+/// <param name="checks">lists the command while it runs; null unless it is a health check or probe</param>
+internal sealed class TaskCommand(ProcessPlan plan, int pid, RunningChecks? checks)
 {
     /// <summary>On timeout, kills the command and its descendants.</summary>
     /// <exception cref="System.ComponentModel.Win32Exception">there is no such program</exception>
@@ -15,8 +16,16 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
         using var mounts = plan.Sandbox.IsHost ? null : TaskNamespaces.OpenTrustedMounts(pid);
         using var process = ChildProcess.Start(StartInfo(command, mounts));
         var output = new OutputTail();
-        var code = await process.RunAsync("", ReadAsync, timeout, time, ct);
-        return new ExecResult(code, output.Text);
+        checks?.Add(process.Id, plan.Owner);
+        try
+        {
+            var code = await process.RunAsync("", ReadAsync, timeout, time, ct);
+            return new ExecResult(code, output.Text);
+        }
+        finally
+        {
+            checks?.Remove(process.Id);
+        }
 
         Task ReadAsync(CancellationToken token) => Task.WhenAll(
             output.AddAllAsync(process.Output.BaseStream, token), output.AddAllAsync(process.Errors.BaseStream, token));

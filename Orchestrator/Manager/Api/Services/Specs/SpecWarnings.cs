@@ -1,7 +1,6 @@
 using System.Net;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Manager.Api.Autoscaling;
@@ -63,11 +62,6 @@ internal static class SpecWarnings
             warnings.Add("templates such as {{.Task.Slot}} are not expanded in a command: put the template into an "
                 + "environment variable, and let a shell read that");
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
-        var isSingleStackTask = spec.Mode is { Kind: ModeKind.Replicated, Replicas: <= 1 }
-            && spec.Labels.ContainsKey(StackLabels.Namespace);
-        if (!isSingleStackTask && OwnNameInHealthCheck(spec) is { } name)
-            warnings.Add($"the health check calls {name}, so in each task that name leads to the task itself: to "
-                + "balance it over all replicas, let the check call localhost");
     }
 
     /// <returns>empty if every setting takes effect at once</returns>
@@ -103,10 +97,6 @@ internal static class SpecWarnings
             .SelectMany(ranges => ranges).Distinct().Where(CoversBridge)
             .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
                 + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges");
-
-    private static string? OwnNameInHealthCheck(ServiceSpec spec) => spec.Template.Networks
-        .SelectMany(joined => joined.Aliases.Prepend(spec.Name))
-        .FirstOrDefault(HealthCheckHosts.CalledBy(spec.Template.Container).Contains);
 
     private static bool HasGoTemplate(string text) =>
         text.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
