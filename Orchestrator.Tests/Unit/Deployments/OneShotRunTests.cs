@@ -242,6 +242,19 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_rotation_repeats_a_failed_run_that_is_newer_than_the_rollback_of_its_dependent()
+    {
+        await DeployAsync(1);
+        await _rig.SucceedAsync("service update -d --env-add B=1 shop_web");
+        await _rig.SucceedAsync("service rollback -d shop_web");
+        _rig.Failing.Add("1");
+        await _rig.SucceedAsync("service run -d shop_migrate");
+        _rig.Failing.Clear();
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That(_rig.Runs, Is.EqualTo("1 1 1"));
+    }
+
+    [Test]
     public async Task A_rotation_does_not_repeat_a_run_whose_dependent_with_another_image_was_rolled_back()
     {
         await DeployAsync(1);
@@ -337,6 +350,36 @@ public sealed class OneShotRunTests(string mode)
         await DeployAsync(2);
         await DeployAsync(2);
         Assert.That(_rig.Runs, Is.EqualTo(isOlder ? "1 2 2" : "1 2"));
+    }
+
+    [Test]
+    public async Task A_problem_is_open_while_restored_data_lacks_the_last_run([Values] bool isOlder, [Values] bool deploys)
+    {
+        await DeployAsync(1);
+        _rig.Backups.SetPolicy("shop_data");
+        _rig.Backups.BackUp("shop_data");
+        await DeployAsync(2);
+        if (!isOlder)
+            _rig.Backups.BackUp("shop_data");
+        Assert.That(_rig.Problems, Is.Empty);
+        _rig.Backups.Restore("shop_data");
+        _rig.Run();
+        Assert.That(string.Concat(_rig.Problems), Is.EqualTo(isOlder ? "migration/shop_migrate" : ""));
+        await (deploys ? DeployAsync(2) : _rig.SucceedAsync("service run -d shop_migrate"));
+        Assert.That(_rig.Problems, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_restore_that_undoes_the_run_of_an_abandoned_release_opens_no_problem()
+    {
+        await DeployAsync(1);
+        _rig.Backups.SetPolicy("shop_data");
+        _rig.Backups.BackUp("shop_data");
+        await DeployAsync(2);
+        await _rig.SucceedAsync(RollBack);
+        _rig.Backups.Restore("shop_data");
+        _rig.Run();
+        Assert.That(_rig.Problems, Is.Empty);
     }
 
     [TestCase(1, "1 2 3 2"), TestCase(2, "1 2 3")]

@@ -122,6 +122,9 @@ public sealed record RecordedService
     /// <summary>Null unless the revision that last deployed the service has expired, and the history needs it.
     /// </summary>
     [Key(4)] public VersionOutcome? ExpiredOutcome { get; init; }
+
+    /// <summary>The service was removed after this version had finished, so the version is no server.</summary>
+    [Key(5)] public bool HasFinished { get; init; }
 }
 
 /// <summary>How the last deployment of a service has ended. After <c>Reverted</c>, it has another version.</summary>

@@ -5,6 +5,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -20,22 +21,25 @@ internal sealed class ServiceEndpoints(ApiContext context)
         routes.MapDelete("/services/{id}", RemoveAsync).Requires(Verb.Delete, "service");
     }
 
-    private Task ListAsync(HttpContext http)
+    private async Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        if (http.Flag("rollout"))
+            manager = await LeaderVerdicts.AdoptForAsync(manager, seen => Filter(seen, http), http.RequestAborted);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var withStatus = http.Flag("status");
         var defaults = http.Flag("insertDefaults");
         List<ServiceDto> list = [];
         foreach (var service in Filter(state, http))
         {
-            var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
+            var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service) : null;
             var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
-            dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
+            if (http.Flag("rollout"))
+                dto.Rollout = DeploymentMapper.RolloutOf(state, service, now, manager.Reports);
             list.Add(dto);
         }
-        return Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
+        await Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
     }
 
     private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)
@@ -68,17 +72,20 @@ internal sealed class ServiceEndpoints(ApiContext context)
         ModeKind.GlobalJob => ModeNames.GlobalJob,
     };
 
-    private Task InspectAsync(HttpContext http)
+    private async Task InspectAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        if (http.Flag("rollout"))
+            manager = await LeaderVerdicts.AdoptForAsync(
+                manager, seen => [Lookups.Service(seen, http.RouteText("id"))], http.RequestAborted);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var service = Lookups.Service(state, http.RouteText("id"));
         var withDefaults = http.Flag("insertDefaults");
-        var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
+        var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service) : null;
         var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
         dto.Defaults = withDefaults ? DefaultsMapper.Of(state, service) : null;
-        dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
-        return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
+        dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now, manager.Reports) : null;
+        await Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
     }
 
     private async Task CreateAsync(HttpContext http)
@@ -97,8 +104,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
         var options = ServiceUpdateOptions.Parse(http.Argument, RegistryHeader.Text(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        await RequestedTags.ResolveAsync(
-            context, http, body, Lookups.Service(context.RequireManager(http).State, target.Name).Spec);
+        var stored = Lookups.Service(context.RequireManager(http).State, target.Name).Spec;
+        var api = http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest;
+        NewerFields.Restore(body.TaskTemplate?.ContainerSpec, stored.Template.Container, api);
+        await RequestedTags.ResolveAsync(context, http, body, stored);
         var warnings = await services.UpdateAsync(target, body, options, http.RequestAborted);
         var dto = new ServiceUpdateResponseDto { Warnings = Wire.OrNull([.. warnings]) };
         await Respond.JsonAsync(http, dto, WireJson.Default.ServiceUpdateResponseDto);
