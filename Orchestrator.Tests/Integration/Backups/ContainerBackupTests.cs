@@ -1,3 +1,6 @@
+using System.Runtime.InteropServices;
+using Orchestrator.NodeAgent.Runtime.Docker;
+
 namespace Orchestrator.Tests.Integration.Backups;
 
 /// <summary>A backup stops a container and starts it again, which differs between Docker's image stores.</summary>
@@ -36,15 +39,14 @@ internal sealed class ContainerBackupTests : ManualTests
     [Test]
     public async Task A_backup_keeps_the_mode_of_a_tmpfs_in_a_container_with_few_files()
     {
-        const string Mode = "swarmnet exec app /host/busybox stat -c %a /cache";
+        const string Mode = "stat -c %a /proc/$(docker inspect -f '{{.State.Pid}}' $(docker ps -q))/root/cache";
         await StartClusterAsync(hosts: 1);
         await RunAsync($"""
-            mkdir empty tools && docker cp -L "$(docker create busybox:local true):/bin/busybox" tools/busybox
-            tar -C empty -c . | docker import - empty:local
-            {Create} --name app --read-only --stop-grace-period 0s --update-monitor 1s --mount src=data,dst=/data \
-              --mount type=bind,src=$PWD/tools,dst=/host,readonly --mount type=tmpfs,dst=/cache \
-              empty:local /host/busybox sleep 3600
-            swarmnet exec app /host/busybox touch /data/rows
+            mkdir tiny && base64 -d <<<{Convert.ToBase64String(PauseProgram.For(RuntimeInformation.OSArchitecture)!)} >tiny/pause
+            chmod +x tiny/pause && tar -C tiny -c . | docker import - tiny:local
+            {Create} --pull never --name app --read-only --stop-grace-period 0s --update-monitor 1s \
+              --mount src=data,dst=/data --mount type=tmpfs,dst=/cache tiny:local /pause
+            docker cp tiny/pause $(docker ps -q):/data/rows
             echo password | swarmnet secret create restic -
             swarmnet volume backup --repository {Repository} --password-secret restic data
             swarmnet volume backup data
