@@ -545,6 +545,22 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
+    public async Task Old_tasks_keep_a_route_that_returns_before_another_service_has_taken_it([Values("pause", "rollback")] string action)
+    {
+        await DeployAsync(Site("web", "web:1", "a.test=80", "swarmnet.domain.allow-ip: 10.0.0.0/8"));
+        Run(10);
+        _starting.Add("app:1");
+        await DeployAsync($"web: {{image: 'web:1'}}, {Site("app", "app:1", "a.test=80")}");
+        Run(10);
+        _crashing.Add("web:2");
+        await DeployAsync($"app: {{image: 'app:1'}}, {Site("web", "web:2", "a.test=90", action: action)}");
+        Run(60);
+
+        var own = new BackendRouting(Plane.State, State.Service(_commands.IdOf("web"))!).SpecOf(1);
+        Assert.That((GatewayOptions.Domains.TextIn(own), GatewayOptions.AllowedClients.TextIn(own)), Is.EqualTo(("a.test=80", "10.0.0.0/8")));
+    }
+
+    [Test]
     public async Task The_paths_of_the_running_version_outlast_a_broken_one([Values("pause", "rollback")] string action)
     {
         await DeployAsync(Site("web", "web:1", "a.test/app=80"));

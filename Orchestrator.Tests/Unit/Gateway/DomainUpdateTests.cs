@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -100,6 +101,18 @@ public sealed class DomainUpdateTests
         Update("domain=a.test domain.port=82", image: "app:2");
         _plane.Settle();
         Assert.That(string.Join(' ', Ports().Order()), Is.EqualTo("81 81 82"));
+    }
+
+    [Test]
+    public void The_health_of_a_route_counts_only_the_tasks_that_serve_it_on_their_own_port()
+    {
+        foreach (var task in Start("domain=a.test=81"))
+            Detect(task, 81);
+        Update("domain=a.test=82,b.test=82", image: "app:2");
+        var health = new RouteHealth(_plane.State, Service, _plane.Now);
+        Assert.That(
+            HttpServices.RoutesOf(_plane.State, Service).Select(route => (health.ReadyTasksOf(route), health.OfBackend(route)?.Cause)),
+            Is.EqualTo(new (int, string?)[] { (2, null), (0, "an update has added the route, and none of its new tasks is ready") }));
     }
 
     [TestCase("domain=a.test domain.port=81", "domain=a.test,b.test domain.port=82", "domain=a.test domain.port=81")]

@@ -19,8 +19,7 @@ public sealed class BackendRouting
         (_state, _service) = (state, service);
         var newest = EffectiveSpecs.Of(state, service);
         NewestRoutes = [.. GatewayOptions.RoutesOf(newest)];
-        Revisions =
-            [.. RevisionsInUse(state, service).Select(number => new BackendRevision(number, Derive(number, newest)))];
+        Revisions = [.. RevisionsInUse(state, service).Select(number => new BackendRevision(number, Derive(number)))];
         HasOldRoutes = Revisions.Any(revision =>
             !NewestRoutes.IsEmpty || RevisionRouting.LastWithDomains(state, service.Id, revision.Number) is not null);
         var routed = Revisions.FirstOrDefault(revision => GatewayOptions.Domains.IsSet(revision.Spec));
@@ -79,22 +78,16 @@ public sealed class BackendRouting
     private static bool HasServingNewTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
         .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing && task.IsDesiredToRun());
 
-    private ServiceSpec Derive(ulong revision, ServiceSpec newest)
+    private ServiceSpec Derive(ulong revision)
     {
         var own = RevisionRouting.SpecOf(_state, _service.Id, revision);
         var routes = GatewayOptions.RoutesOf(own).Where(route => IsAvailable(route, own)).ToList();
         if (!GatewayOptions.Domains.IsSet(own) && TargetOfGatewayPort(own) is { } target)
             routes = [.. NewestRoutes.Select(route => route with { Port = target })];
-        var moving = NewestRoutes.ExceptBy(RouteNames.Of(_service.Spec), GatewayOptions.NameOf).ToList();
-        if (moving.Count > 0)
-        {
-            var routed = RevisionRouting.LastWithDomains(_state, _service.Id, revision)?.Spec ?? newest;
-            if (!GatewayOptions.Domains.IsSet(own))
-                own = own with { Labels = own.Labels.SetItems(RouteLabels.OfDomains(routed)) };
-            routes = [.. routes.UnionBy(moving.Select(route => WithPortOf(routed, route)), GatewayOptions.NameOf)];
-        }
         if (!routes.SequenceEqual(GatewayOptions.RoutesOf(own)))
             own = RouteLabels.WithRoutes(own, routes);
+        var leaving = NewestRoutes.ExceptBy(RouteNames.Of(_service.Spec), GatewayOptions.NameOf);
+        own = MovingRoutes.AddTo(_state, _service, revision, own, leaving.Concat(MovingRoutes.Returning(_service)));
         return EffectiveSpecs.WithKeptRules(_state, _service with { Spec = own }, own);
     }
 
@@ -113,16 +106,6 @@ public sealed class BackendRouting
     /// </summary>
     private int? TargetOfGatewayPort(ServiceSpec own) => (int?)own.Endpoint?.Ports.FirstOrDefault(port =>
         port.Protocol == PortProtocol.Tcp && port.Published == GatewayPorts.PlacementOf(_state).HttpPort)?.Target;
-
-    /// <param name="moving">a former route, which has the port that was in use when it began to move</param>
-    private HttpRoute WithPortOf(ServiceSpec routed, HttpRoute moving)
-    {
-        var adopted = RevisionRouting.Adopt(moving, routed with { Labels = _service.FormerRoutes!.Labels }, routed);
-        // The nodes detect ports only while the service has a domain.
-        var isUnknown = adopted.Port == 0 && TargetPorts.Declared(routed) == 0
-            && !GatewayOptions.Domains.IsSet(_service.Spec);
-        return isUnknown ? moving : adopted;
-    }
 
     private ServiceSpec UnionSpec()
     {

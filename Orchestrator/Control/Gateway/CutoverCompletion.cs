@@ -19,7 +19,8 @@ internal static class CutoverCompletion
         var inCutover = RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnCutovers);
         foreach (var service in inCutover.Where(new StackObjects(state, stack).Owns))
         {
-            if (service.FormerRoutes is { } former && !ServesForOtherService(state, service, former))
+            if (service.FormerRoutes is { } former && !ServesForOtherService(state, service, former)
+                && !OldTasksServeReturningRoute(state, service))
                 return new(ClearFormer(context, service, former), null);
             if (!IsTakingOverRoutes(state, service, stack))
                 continue;
@@ -51,6 +52,10 @@ internal static class CutoverCompletion
     private static bool ServesForOtherService(StateSnapshot state, Service service, FormerRoutes former) =>
         former.Routes.Any(route => RouteCutovers.AwaitsNewOwner(state, service, route))
         || RouteCutovers.CoversPendingRoute(state, former);
+
+    private static bool OldTasksServeReturningRoute(StateSnapshot state, Service service) =>
+        MovingRoutes.Returning(service).Any()
+        && state.ActiveTasksOf(service.Id).Any(task => task.Revision != service.TemplateRevision);
 
     /// <summary>If no other service has taken any of the routes, for example because the new owner was removed, they
     /// return to this service's spec, provided that the spec is then valid.</summary>

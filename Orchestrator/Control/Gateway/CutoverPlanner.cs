@@ -91,14 +91,17 @@ public sealed class CutoverPlanner
             return null;
         var removed = GatewayOptions.RoutesOf(old.Spec).ExceptBy(RouteNames.Of(service.Spec), GatewayOptions.NameOf);
         var former = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
+        var earlier = old.FormerRoutes; // see MovingRoutes.Returning
+        var returning = MovingRoutes.Returning(service with { FormerRoutes = earlier }).ToList();
         if (former.Count == 0 && covered.IsEmpty)
-            return null;
+            return returning.Count == 0 ? null : new FormerRoutes { Routes = [.. returning], Labels = earlier!.Labels };
         // A route with port 0 uses a port that is inferred from the tasks, but only while the spec has such a route. If
         // the new spec has none, the former routes store the port that was inferred before the deployment.
         var port = TargetPorts.HasRouteWithoutPort(service.Spec) ? 0 : InferredPortOf(old);
         return new FormerRoutes
         {
-            Routes = [.. former.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r)],
+            Routes =
+                [.. former.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r), .. returning],
             Labels = RouteLabels.OfDomains(old.Spec), Covered = covered, IsPruned = isPruned,
         };
     }

@@ -27,6 +27,8 @@ internal static class DomainRollback
         StateSnapshot state, Service service, ServiceRevision target, ServiceSpec current)
     {
         var own = RevisionRouting.SpecOf(state, service.Id, target.Number);
+        var returning = MovingRoutes.Returning(service).ToList();
+        own = MovingRoutes.AddTo(state, service, target.Number, own, returning);
         var (hasDomain, routes) = (GatewayOptions.Domains.IsSet(current), RoutesOf(state, service, own, current));
         var spec = current;
         if ((hasDomain && GatewayOptions.Domains.IsSet(own))
@@ -42,6 +44,8 @@ internal static class DomainRollback
         spec = RouteLabels.WithOptionsOf(own, WithRoutes(spec, own, routes), OptionsOfTasks);
         if (RouteLabels.HasOtherHosts(spec, current))
             spec = RouteLabels.WithCertificatesOf(state, spec, own);
+        if (returning.Count > 0)
+            spec = AccessRules.KeepRemoved(spec, own);
         var last = RevisionRouting.LastOf(state, service.Id, target.Number);
         var history = state.RevisionsOf(service.Id).Where(revision => revision.Number >= last.Number);
         return AccessRules.Restore(

@@ -19,8 +19,10 @@ internal static class RevisionRouting
     public static ServiceSpec SpecOf(StateSnapshot state, ServiceId service, ulong revision)
     {
         var last = LastOf(state, service, revision);
+        var routed = SameVersion(state, service, revision).Select(other => other.Spec)
+            .LastOrDefault(spec => GatewayOptions.Domains.IsSet(spec), last.Spec);
         return LabelChangesAfter(state, last)
-            .Aggregate(last.Spec, (spec, change) => Apply(spec, change.Before.Spec, change.After.Spec));
+            .Aggregate(last.Spec, (spec, change) => Apply(spec, routed, change.Before.Spec, change.After.Spec));
     }
 
     /// <summary>The last revision with the same version as this one.</summary>
@@ -81,15 +83,19 @@ internal static class RevisionRouting
         GatewayOptions.Domains.IsSet(after) ? before : RouteLabels.WithOption(before, GatewayOptions.Domains, null),
         after);
 
-    private static ServiceSpec Apply(ServiceSpec own, ServiceSpec before, ServiceSpec after)
+    /// <param name="routed">the version's last spec with domains, which has its ports if it has lost them</param>
+    private static ServiceSpec Apply(ServiceSpec own, ServiceSpec routed, ServiceSpec before, ServiceSpec after)
     {
-        var routes = RoutesAfter(own, before, after);
+        var hasDomain = GatewayOptions.Domains.IsSet(own);
+        var routes = RoutesAfter(own, hasDomain ? own : routed, before, after);
         if (!GatewayOptions.Domains.IsSet(after) || routes.TrueForAll(route => route.RedirectTo.Length > 0))
             return RouteLabels.WithoutDomains(own);
-        if (!GatewayOptions.Domains.IsSet(own))
+        if (!hasDomain)
             before = own; // the revision's first route needs all of the options
         if (!routes.SequenceEqual(GatewayOptions.RoutesOf(own)))
             own = RouteLabels.WithRoutes(WithRulesForNewRoutes(own, before, routes), routes);
+        if (!hasDomain)
+            own = RouteLabels.WithOptionsOf(routed, own, [.. ProgramOptions]);
         foreach (var option in SharedOptions.Where(option => option.TextIn(before) != option.TextIn(after)))
             own = RouteLabels.WithOption(own, option, option.TextIn(after));
         own = RouteOverrides.WithItems(own, OverridesAfter(own, before, after));
@@ -100,7 +106,7 @@ internal static class RevisionRouting
         return own with { Labels = labels };
     }
 
-    private static List<HttpRoute> RoutesAfter(ServiceSpec own, ServiceSpec before, ServiceSpec after)
+    private static List<HttpRoute> RoutesAfter(ServiceSpec own, ServiceSpec routed, ServiceSpec before, ServiceSpec after)
     {
         var known = GatewayOptions.RoutesOf(before).Select(Key);
         var changed = GatewayOptions.RoutesOf(after).ExceptBy(known, Key).ToList();
@@ -108,7 +114,7 @@ internal static class RevisionRouting
         return
         [
             .. GatewayOptions.RoutesOf(own).ExceptBy(replaced, GatewayOptions.NameOf),
-            .. changed.Select(route => Adopt(route, after, own)),
+            .. changed.Select(route => Adopt(route, after, routed)),
         ];
 
         static HttpRoute Key(HttpRoute route) => route with { Port = 0 };

@@ -36,6 +36,8 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
     private int[] InferredPorts =>
         field ??= [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
 
+    private BackendRouting Routing => field ??= new(state, service);
+
     private string Name => ServiceProblems.ArgumentsOf(service);
 
     private string SetPortRemedy => ServiceAdvice.Set(
@@ -58,7 +60,7 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
     {
         if (route.RedirectTo.Length > 0)
             return 0;
-        return route.Port > 0 ? _ready.Length : InferredPorts.Length;
+        return _ready.Count(task => PortOf(task, route) > 0);
     }
 
     /// <summary>The first problem that a request would meet: routing, maintenance page, login, tasks, port.</summary>
@@ -84,6 +86,19 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
         return (isDetected ? OfExposedPort() : OfDeclaredPort(route)) ?? OfFailingRequests(route);
     }
 
+    /// <returns>the route as the task's own revision has it; null if the task does not serve it</returns>
+    private HttpRoute? OwnRoute(ServiceTask task, HttpRoute route) => task.Revision == service.TemplateRevision
+        ? route
+        : RouteCoverage.Find([.. GatewayOptions.RoutesOf(Routing.SpecOf(task.Revision))], route);
+
+    /// <returns>0 if the task does not serve the route, or if its port is unknown</returns>
+    private int PortOf(ServiceTask task, HttpRoute route) => OwnRoute(task, route) switch
+    {
+        null => 0,
+        { Port: 0 } => TargetPorts.Of(state, task),
+        var own => own.Port,
+    };
+
     private RouteProblem OfNoReadyTask(HttpRoute route)
     {
         if (_ready.Length == 0 && HasTasksWithoutNetwork())
@@ -94,6 +109,9 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
         if (listening.Length > 1)
             return new(
                 RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPortRemedy);
+        if (_ready.Length > 0 && _ready.All(task => OwnRoute(task, route) is null))
+            return new(RouteDto.NoReadyTask, "an update has added the route, and none of its new tasks is ready",
+                $"see swarmnet service ps {Name}");
         if (_ready.Length > 0)
             return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
                 + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPortRemedy}");
@@ -171,7 +189,7 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
     /// <summary>A port list of the maximum length may be truncated, so a port missing from it proves nothing.</summary>
     private bool ListensElsewhere(ServiceTask task, HttpRoute route) =>
         task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
-        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(state, task));
+        && !detected.Listening.Contains(PortOf(task, route));
 
     private RouteProblem? OfExposedPort() => _ready.All(IgnoresExposedPort) && _ready[0].Status.Detected is { } first
         ? new(RouteDto.WrongPort, $"the image exposes port {first.Exposed}, but the tasks listen on "
