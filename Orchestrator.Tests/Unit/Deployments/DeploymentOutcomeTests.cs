@@ -561,6 +561,24 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
+    public async Task A_version_without_a_domain_serves_a_moving_route_only_on_a_port_on_which_it_listens([Values(80, 90)] int port)
+    {
+        await DeployAsync(Site("web", "web:1", "a.test=80"));
+        Run(10);
+        _starting.Add("app:1");
+        await DeployAsync($"web: {{image: 'web:2'}}, {Site("app", "app:1", "a.test=80")}");
+        Run(30);
+        var id = _commands.IdOf("web");
+        var task = Plane.Running(id).Single();
+        Plane.Apply(Change.Update(task with { Status = task.Status with { Detected = new() { Listening = [port] } } }));
+
+        var own = new BackendRouting(Plane.State, State.Service(id)!).SpecOf(task.Revision);
+        Assert.That(
+            (GatewayOptions.Domains.TextIn(own), TargetPorts.Infer(Plane.State, State.Service(id)! with { Spec = own }, Plane.State.Task(task.Id)!)),
+            Is.EqualTo(port == 80 ? ("a.test=80", 0) : ("a.test", 90)));
+    }
+
+    [Test]
     public async Task The_paths_of_the_running_version_outlast_a_broken_one([Values("pause", "rollback")] string action)
     {
         await DeployAsync(Site("web", "web:1", "a.test/app=80"));

@@ -53,9 +53,11 @@ internal static class CutoverCompletion
         former.Routes.Any(route => RouteCutovers.AwaitsNewOwner(state, service, route))
         || RouteCutovers.CoversPendingRoute(state, former);
 
+    /// <summary>They need it until the update ends, because a rollback may restore them.</summary>
     private static bool OldTasksServeReturningRoute(StateSnapshot state, Service service) =>
         MovingRoutes.Returning(service).Any()
-        && state.ActiveTasksOf(service.Id).Any(task => task.Revision != service.TemplateRevision);
+        && (service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
+            || state.ActiveTasksOf(service.Id).Any(task => task.Revision != service.TemplateRevision));
 
     /// <summary>If no other service has taken any of the routes, for example because the new owner was removed, they
     /// return to this service's spec, provided that the spec is then valid.</summary>

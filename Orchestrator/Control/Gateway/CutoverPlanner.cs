@@ -92,7 +92,7 @@ public sealed class CutoverPlanner
         var removed = GatewayOptions.RoutesOf(old.Spec).ExceptBy(RouteNames.Of(service.Spec), GatewayOptions.NameOf);
         var former = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
         var earlier = old.FormerRoutes; // see MovingRoutes.Returning
-        var returning = MovingRoutes.Returning(service with { FormerRoutes = earlier }).ToList();
+        var returning = MovingRoutes.Returning(service with { FormerRoutes = earlier, PendingRoutes = [] }).ToList();
         if (former.Count == 0 && covered.IsEmpty)
             return returning.Count == 0 ? null : new FormerRoutes { Routes = [.. returning], Labels = earlier!.Labels };
         // A route with port 0 uses a port that is inferred from the tasks, but only while the spec has such a route. If

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Services;
+
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>The tasks of every revision serve a service's <see cref="FormerRoutes"/>, although no spec of theirs may
@@ -7,7 +9,8 @@ internal static class MovingRoutes
     /// <summary>Former routes that a deployment has given back to the service before another one took them over. The
     /// old tasks still serve them.</summary>
     public static IEnumerable<HttpRoute> Returning(Service service) =>
-        service.FormerRoutes?.Routes.IntersectBy(RouteNames.Of(service.Spec), GatewayOptions.NameOf) ?? [];
+        service.FormerRoutes?.Routes
+            .IntersectBy(RouteNames.Of(service.Spec).Except(service.PendingRoutes), GatewayOptions.NameOf) ?? [];
 
     /// <param name="own">the spec of the revision's tasks</param>
     /// <param name="moving">former routes, which have the ports that were in use when they began to move</param>
@@ -18,19 +21,29 @@ internal static class MovingRoutes
         if (added.Count == 0)
             return own;
         var former = own with { Labels = service.FormerRoutes!.Labels };
-        var routed = RevisionRouting.LastWithDomains(state, service.Id, revision)?.Spec ?? former;
+        var last = RevisionRouting.LastWithDomains(state, service.Id, revision)?.Spec;
+        var routed = last ?? former;
+        var hasDomain = GatewayOptions.Domains.IsSet(own);
+        // No label states the port of a version that never had a domain, and it may differ from its predecessor's.
+        var statesPorts = hasDomain
+            || (last is not null && TemplateIdentity.AreSameVersion(state.Revision(service.Id, revision)!.Spec, last));
         var routes = GatewayOptions.RoutesOf(own).Concat(added.Select(WithOwnPort)).ToList();
-        if (!GatewayOptions.Domains.IsSet(own))
+        if (!hasDomain)
             own = own with { Labels = own.Labels.SetItems(RouteLabels.OfDomains(routed)) };
+        if (!statesPorts)
+            own = RouteLabels.WithOption(own, GatewayOptions.Port, null);
         return AccessRules.KeepRemoved(RouteLabels.WithRoutes(own, routes), former);
 
         HttpRoute WithOwnPort(HttpRoute route)
         {
             var adopted = RevisionRouting.Adopt(route, former, routed);
-            // The nodes detect ports only while the service has a domain.
-            var isUnknown = adopted.Port == 0 && TargetPorts.Declared(routed) == 0
-                && !GatewayOptions.Domains.IsSet(service.Spec);
-            return isUnknown ? route : adopted;
+            var port = adopted.Port > 0 ? adopted.Port : TargetPorts.Declared(routed);
+            if (route.RedirectTo.Length > 0 || (statesPorts && port > 0))
+                return adopted;
+            port = port > 0 ? port : route.Port;
+            var listens = state.TasksOf(service.Id).Values
+                .Any(task => task.Revision == revision && task.Status.Detected?.Listening.Contains(port) == true);
+            return route with { Port = listens ? port : 0 };
         }
     }
 }

@@ -99,6 +99,8 @@ internal static class RevisionRouting
         foreach (var option in SharedOptions.Where(option => option.TextIn(before) != option.TextIn(after)))
             own = RouteLabels.WithOption(own, option, option.TextIn(after));
         own = RouteOverrides.WithItems(own, OverridesAfter(own, before, after));
+        if (!hasDomain)
+            own = AccessRules.KeepRemoved(own, routed); // no change has removed these rules, only their routes
         if (GatewayOptions.AuthAddressesOf(own.Labels).Any())
             return own;
         // These two options are invalid without forward authentication, which only a later revision may have.
@@ -106,7 +108,8 @@ internal static class RevisionRouting
         return own with { Labels = labels };
     }
 
-    private static List<HttpRoute> RoutesAfter(ServiceSpec own, ServiceSpec routed, ServiceSpec before, ServiceSpec after)
+    private static List<HttpRoute> RoutesAfter(
+        ServiceSpec own, ServiceSpec routed, ServiceSpec before, ServiceSpec after)
     {
         var known = GatewayOptions.RoutesOf(before).Select(Key);
         var changed = GatewayOptions.RoutesOf(after).ExceptBy(known, Key).ToList();

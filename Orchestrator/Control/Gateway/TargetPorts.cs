@@ -86,7 +86,7 @@ public static class TargetPorts
     public static PortDetection DetectionOf(Service? service, ulong revision)
     {
         if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
-            return PortDetection.None;
+            return service?.FormerRoutes is null ? PortDetection.None : PortDetection.Reported;
         if (!NeedsDetection(service.Spec))
             return PortDetection.Observed;
         // A rollback does not require a port, because it must also restore tasks whose port was always ambiguous.
