@@ -55,7 +55,8 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
         if (deploy.Source is { } source)
             CheckPromotion(source, deploy, covered);
         var awaited = Newest(after)!.Deployment!.Services;
-        var isUpToDate = ReferenceEquals(Newest(before), Newest(after)) // it only renews the record of a build
+        // It only renews the record of a build, or records another command's change before the leader does.
+        var isUpToDate = (ReferenceEquals(Newest(before), Newest(after)) || Newest(after)!.IsExternal)
             && Newest(after)!.Deployment!.State == DeploymentState.Succeeded
             && !new ViewChanges(before, after).Services.Written.Any();
         foreach (var spec in isUpToDate ? [] : covered)
