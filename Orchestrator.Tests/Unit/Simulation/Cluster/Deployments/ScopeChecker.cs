@@ -64,7 +64,11 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
         var isUpToDate = (Newest(before)?.Meta.Version == Newest(after)!.Meta.Version || Newest(after)!.IsExternal)
             && Newest(after)!.Deployment!.State == DeploymentState.Succeeded
             && !new ViewChanges(before, after).Services.Written.Any();
-        foreach (var spec in isUpToDate ? [] : covered)
+        // It has found nothing to deploy, so it counts as earlier than the concurrent command that added this revision.
+        var isEarlier = Newest(before)?.Meta.Version == Newest(after)!.Meta.Version
+            && Newest(after)!.Meta.Version > commands.Between(before, after)!.DecidedAt
+            && new ViewChanges(before, after).Services.Written.All(one => before.Service(one.Id)?.Revision == one.Revision);
+        foreach (var spec in isUpToDate || isEarlier ? [] : covered)
             SafetyViolation.Unless(awaited.Contains(spec.Name), Requested, () => $"{spec.Name} is not awaited");
         if (deploy.Only is not { } named)
             return;
