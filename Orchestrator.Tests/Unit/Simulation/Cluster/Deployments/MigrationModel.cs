@@ -165,7 +165,13 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         {
             _isHeld = _isHeld == Answer.No ? Answer.No : Answer.Open;
             var kind = command.Source is null ? "deployment" : "promotion";
-            Decide(change, kind, [.. Triggers(), (ForNewImage(change, command.Site), "new image of the site")]);
+            // A promotion and a build can give one content two names, which the manual does not call one image.
+            var isRenamed = _runs.Last?.ImageName != change.After.ServiceNamed(Migration)!.Spec.Template.Container.Image;
+            Decide(change, kind,
+            [
+                .. Triggers(), (ForNewImage(change, command.Site), "new image of the site"),
+                (isRenamed ? Answer.Open : Answer.No, "name of the image"),
+            ]);
         }
         var number = NewestRevision(change.After).Number;
         _awaitedByDeployment.Remove(number);

@@ -57,6 +57,8 @@ internal sealed class MigrationRun(RunPermit permit, long startedAt)
 
     public long StartedAt => startedAt;
 
+    public required string ImageName { get; init; }
+
     public long? EndedAt { get; set; }
 
     public bool HasCompleted { get; set; }
@@ -177,7 +179,10 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
         ChangedAt = state.Index;
         if (Permit == permit)
             Permit = permit.Repetition ?? permit;
-        _all.Add(permit.Run = _started[task.Id] = new MigrationRun(permit, cluster.Time.Now));
+        _all.Add(permit.Run = _started[task.Id] = new MigrationRun(permit, cluster.Time.Now)
+        {
+            ImageName = state.SpecOf(task).Template.Container.Image,
+        });
         if (permit.RacesWithRewind)
             permit.Run.IsUndone = Answer.Open;
         return permit.Run;
