@@ -120,7 +120,11 @@ public sealed class BackendRouting
             : RouteLabels.WithRoutes(Newest, routes);
         foreach (var spec in serving.Where(spec => RouteLabels.HasOtherHosts(spec, Newest)))
             union = RouteLabels.WithCertificatesOf(_state, union, spec);
-        return OlderProxies.WithOptionsForAll(union, Newest, Revisions, onlyServing);
+        // Only a spec with a route has rules, and the tasks of a revision that has lost its routes may still run.
+        var withRules = Revisions.Select(revision => GatewayOptions.Domains.IsSet(revision.Spec)
+            ? revision.Spec
+            : RevisionRouting.SpecOf(_state, _service.Id, revision.Number));
+        return OlderProxies.WithOptionsForAll(union, Newest, withRules, onlyServing);
     }
 
     /// <summary>The old redirects stay, because the old tasks may themselves redirect to a host that now redirects. A

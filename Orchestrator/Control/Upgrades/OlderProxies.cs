@@ -43,10 +43,10 @@ public static class OlderProxies
     /// <summary>Adds the access rules that only old revisions have, also to the routes that they lack.</summary>
     /// <param name="onlyServing">the old tasks' spec while no new task serves; otherwise null</param>
     internal static ServiceSpec WithOptionsForAll(
-        ServiceSpec union, ServiceSpec newest, ImmutableArray<BackendRevision> revisions, ServiceSpec? onlyServing)
+        ServiceSpec union, ServiceSpec newest, IEnumerable<ServiceSpec> revisions, ServiceSpec? onlyServing)
     {
         foreach (var revision in revisions)
-            union = AccessRules.KeepRemoved(union, RenamedRoutes.ExtendRules(revision.Spec, newest));
+            union = AccessRules.KeepRemoved(union, RenamedRoutes.ExtendRules(revision, newest));
         if (onlyServing is null || !GatewayOptions.Domains.IsSet(onlyServing))
             return union;
         return RouteLabels.WithOptionsOf(onlyServing, union, OptionsOfTasks);

@@ -206,6 +206,17 @@ internal sealed class RevisionRoutingTests
         }
     }
 
+    [Test]
+    public async Task A_proxy_of_the_previous_release_keeps_the_rules_of_tasks_whose_route_another_service_has_taken()
+    {
+        _isOlderProxy = true;
+        Start("domain=old.test=OLD|domain.basic-auth=admin");
+        Update("domain=new.test=NEW");
+        AddOther("domain=old.test=NEW");
+        StartCanary();
+        Assert.That(await ResponsesAsync("new.test/"), Is.EqualTo([NoLogin]));
+    }
+
     private ImmutableSortedDictionary<string, string> Labels(string text) => StringMap.Empty.AddRange(
         from label in $"update-canary=1|{(text.Length > 0 ? $"domain.tls=off|{text}" : "")}"
             .Replace("OLD", $"{_old.Spec.HttpPort}", StringComparison.Ordinal)
