@@ -6,7 +6,7 @@ namespace Orchestrator.Contracts;
 /// A batch of API writes, in the preferred order. It is either validated (a dry run that also orders them), or
 /// submitted. A manager derives such a batch from a <see cref="DesiredStackDto"/>.
 /// </summary>
-public sealed record DeploymentDto : DeploymentOptionsDto
+public sealed record DeploymentDto : DeploymentOptions
 {
     public const int MaxBytes = 24 * 1024 * 1024;
 
@@ -26,7 +26,8 @@ public sealed record DeploymentDto : DeploymentOptionsDto
     public IReadOnlyList<string>? UploadServices { get; set; }
 }
 
-public abstract record DeploymentOptionsDto
+/// <summary>The fields that both forms of a deployment share.</summary>
+public abstract record DeploymentOptions
 {
     /// <summary>Also report where the tasks of new services would run.</summary>
     public bool Placement { get; set; }
@@ -76,7 +77,7 @@ public record DeploymentRequestDto
     public bool Force { get; set; }
 
     /// <summary>Validation found no change, so there is no body. Fails if the service has changed since the
-    /// deployment's base index, <see cref="DeploymentOptionsDto.Basis"/>.</summary>
+    /// deployment's base index, <see cref="DeploymentOptions.Basis"/>.</summary>
     public bool Unchanged { get; set; }
 
     /// <summary>The value of the route's header <c>X-Registry-Auth</c>.</summary>

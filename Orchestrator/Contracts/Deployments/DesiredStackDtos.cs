@@ -1,7 +1,7 @@
 namespace Orchestrator.Contracts;
 
 /// <summary>A stack as its files describe it. A manager compares it with one snapshot of the cluster.</summary>
-public sealed record DesiredStackDto : DeploymentOptionsDto
+public sealed record DesiredStackDto : DeploymentOptions
 {
     public const int MaxBytes = 128 * 1024 * 1024;
 

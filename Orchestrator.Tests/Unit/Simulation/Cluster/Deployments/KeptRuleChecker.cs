@@ -30,7 +30,10 @@ internal sealed class KeptRuleChecker(CommandLog commands, ICollection<string> e
         }
         foreach (var (old, service) in new ViewChanges(before, after).Services.Updated)
             if (!GatewayOptions.Domains.IsSet(service.Spec))
+            {
                 _restricted.Remove(service.Id);
+                _inFiles.Remove(service.Id); // also if files without this service have moved its domain to another
+            }
             else if (command is Command.UpdateDirectly && ListOf(old.Spec) != ListOf(service.Spec))
                 _restricted.Add(service.Id);
             else if (_restricted.Contains(service.Id))
