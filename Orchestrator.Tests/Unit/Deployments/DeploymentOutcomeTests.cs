@@ -81,6 +81,20 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
+    public async Task A_deployment_that_joins_one_of_a_single_service_is_planned_again_after_that_of_another()
+    {
+        const string Single = "stack deploy -d --resolve-image never shop";
+        await DeployAsync("web: {image: 'web:1'}, cache: {image: 'cache:1'}");
+        Run(10);
+        await _commands.SucceedAsync($"{Single} web", "services: {web: {image: 'web:2'}, cache: {image: 'cache:1'}}");
+        var incoming = new StackRevision { Stack = "shop", Deployment = new() { Services = ["shop_web", "shop_cache"] } };
+        var planned = new Transaction { Changes = DeploymentLifecycle.Start(new(State, Plane.Now, Plane.Ids), incoming).Changes };
+        Assert.That(StateStore.After(Plane.State, planned, out _), Is.Not.Null);
+        await _commands.SucceedAsync($"{Single} cache", "services: {web: {image: 'web:2'}, cache: {image: 'cache:2'}}");
+        Assert.That(StateStore.After(Plane.State, planned, out _), Is.Null);
+    }
+
+    [Test]
     public async Task A_superseded_deployment_prunes_nothing()
     {
         await DeployAsync("web: {image: 'web:1'}, cache: {image: cache}");

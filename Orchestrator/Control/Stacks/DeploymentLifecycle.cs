@@ -41,10 +41,10 @@ public static class DeploymentLifecycle
         if (newest.Deployment is { IsActive: false } && CoversMore(newest, incoming))
             return Append(history.All, snapshot);
         var (number, changes) = Append(history.All.SkipLast(1), redeployed);
-        // A concurrent deployment has not seen this one, and writes no revision that has ended. It writes a service.
-        var services = newest.Deployment is { IsActive: true }
-            ? []
-            : new StackObjects(context.State, incoming.Stack).Services;
+        // A concurrent deployment has not seen this one, and writes only a revision that it supersedes. For any other
+        // service, only the service's version shows that deployment.
+        var services = new StackObjects(context.State, incoming.Stack).Services
+            .ExceptBy(newest.Deployment is { IsActive: true } active ? active.Services : [], one => one.Spec.Name);
         return (number, changes.AddRange(services.Select(Change.Precondition)));
 
         (ulong, ImmutableArray<Change>) Append(IEnumerable<StackRevision> earlier, StackRevision added)
