@@ -227,6 +227,19 @@ public sealed class ManualChangeTests
         .Select(label => $"{label.Key.Split('.')[^1]}={label.Value}"));
 
     /// <returns>standard error</returns>
+    [TestCase("", "")]
+    [TestCase("--domain-allow-ip-add 10.1.0.0/16", "allow-ip=10.1.0.0/16;")]
+    public async Task A_password_file_that_returns_with_the_rollback_of_a_service_is_not_kept(string flags, string kept)
+    {
+        await DeployAsync(Users);
+        await _cluster.OkAsync($"service update -d {flags} shop_web");
+        await DeployAsync("basic-auth=admins", version: 2);
+        await _cluster.OkAsync("service rollback -d shop_web");
+        Assert.That(Rules, Is.EqualTo(kept + Users));
+        await DeployAsync("basic-auth=admins", version: 3);
+        Assert.That(Rules, Is.EqualTo($"{kept}basic-auth=admins"));
+    }
+
     private async Task<string> DeployAsync(string rules = "", int version = 1, string key = "leaked")
     {
         _cluster.Files[key] = key;

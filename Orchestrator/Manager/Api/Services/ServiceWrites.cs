@@ -311,7 +311,12 @@ internal static class ServiceWrites
         manager.CommitAsync(state =>
         {
             var old = target.RequireCurrent(state);
-            var next = isDeployment ? change(state, old) : ManualRules.AfterCommand(state, old, change(state, old));
+            var next = change(state, old);
+            // The rules that return with earlier tasks are those of earlier files, so the next deployment resets them.
+            if (!isDeployment)
+                next = phase == UpdateState.RollbackStarted && !TemplateIdentity.AreSameVersion(old.Spec, next.Spec)
+                    ? next with { RuleBaseline = ManualRules.AfterRollback(state, old, next.Spec).RuleBaseline }
+                    : ManualRules.AfterCommand(state, old, next);
             var now = manager.Time.GetUtcNow();
             Change[] changes =
             [

@@ -60,15 +60,14 @@ internal sealed class ScopeChecker(CommandLog commands, ICollection<string> effe
         if (deploy.Source is { } source)
             CheckPromotion(source, deploy, covered);
         var awaited = Newest(after)!.Deployment!.Services;
-        // It only renews the record of a build, or records another command's change before the leader does.
+        var changesNoSpec = new ViewChanges(before, after).Services.Written.All(one => before.Service(one.Id)?.Revision == one.Revision);
+        // It only renews a build or the baseline of rules, or records another command's change before the leader does.
         var isUpToDate = (Newest(before)?.Meta.Version == Newest(after)!.Meta.Version || Newest(after)!.IsExternal)
-            && Newest(after)!.Deployment!.State == DeploymentState.Succeeded
-            && !new ViewChanges(before, after).Services.Written.Any();
+            && Newest(after)!.Deployment!.State == DeploymentState.Succeeded;
         // It has found nothing to deploy, so it counts as earlier than the concurrent command that added this revision.
         var isEarlier = Newest(before)?.Meta.Version == Newest(after)!.Meta.Version
-            && Newest(after)!.Meta.Version > commands.Between(before, after)!.DecidedAt
-            && new ViewChanges(before, after).Services.Written.All(one => before.Service(one.Id)?.Revision == one.Revision);
-        foreach (var spec in isUpToDate || isEarlier ? [] : covered)
+            && Newest(after)!.Meta.Version > commands.Between(before, after)!.DecidedAt;
+        foreach (var spec in changesNoSpec && (isUpToDate || isEarlier) ? [] : covered)
             SafetyViolation.Unless(awaited.Contains(spec.Name), Requested, () => $"{spec.Name} is not awaited");
         if (deploy.Only is not { } named)
             return;
