@@ -211,7 +211,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             : isLast && isUnchanged && hasSameFiles && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
         // The target's own run may still be waiting, and then continues. The manager may not have seen it complete.
         var mayRun = MayLackRun(target) && ((keepsInputs && isUnfinished) || (change.IsRace && isLast)
-            || !(target.HasFailed ? _runs.Recorded : _runs.All).Any(HasCompletedVersion));
+            || !_runs.Recorded.Any(HasCompletedVersion));
         // "A rollback runs the one-shot only if that version has never completed, and the target has failed or has
         // services that were still waiting for it."
         var wasWaiting = target is { HasSucceeded: false, RollbackTo: null, IsExternal: false, Deployment.Services: var covered }
