@@ -137,7 +137,7 @@ public sealed class MergedFilesTests
             ReadFile = path => path == printedTo ? Encoding.UTF8.GetBytes(printed) : input.ReadFile(path),
         });
         Assert.That(Encoding.UTF8.GetString(plan.Secrets.Single().Request!.Data!.Value.Span), Is.EqualTo("of the database"), printed);
-        var containers = plan.Services.ToDictionary(service => service.Key, service => service.Spec.TaskTemplate!.ContainerSpec!);
+        var containers = plan.Services.ToDictionary(service => service.Key!, service => service.Spec.TaskTemplate!.ContainerSpec!);
         Assert.That(containers["web"].Env, Is.EqualTo(new[] { "A=1", "B=2" }));
         Assert.That(containers["web"].Mounts!.Single().Source, Is.EqualTo("/shop/base/data"));
         Assert.That(containers["db"].Mounts!.Select(mount => (mount.Source, mount.ReadOnly)),

@@ -29,8 +29,8 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
         var lastStart = plan.Active.Where(Update.IsCreatedSinceStart).Max(task => task.RunningSince);
         if (lastStart is not null && !plan.IsDue(lastStart.Value + Update.MonitorPeriod))
             return null;
-        // Counting visits every task, so that all missing confirmations are requested together.
-        if (plan.Active.Where(Update.IsCreatedSinceStart).Count(MayHaveCrashed) > 0)
+        // The list visits every task, so that all missing confirmations are requested together.
+        if (plan.Active.Where(Update.IsCreatedSinceStart).Where(MayHaveCrashed).ToList() is [_, ..])
             return null;
         return Update.SetStatus(WithFinalMessage(status, failed, isUnverified) with
         {

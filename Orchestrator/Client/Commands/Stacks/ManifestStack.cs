@@ -27,12 +27,15 @@ internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeplo
         ImmutableArray<Manifest> manifests, Task<GitCommitDto?> commit, CancellationToken ct)
     {
         var (targets, stack) = (await TargetNamespaces.ReadAsync(cli, manifests, ct), deployment.Stack);
+        // The readers of one namespace must not see the objects of another. Writing takes as long as translating.
+        var byNamespace = manifests.ToLookup(item => ManifestPlanner.NamespaceOf(item, targets.Current));
+        var writing = Task.Run(() => byNamespace.ToDictionary(ns => ns.Key, ns => Manifest.SourceOf([.. ns])), ct);
         var namespaces = ManifestFiles.Plan(
             cli, stack, targets.Current, manifests,
             [.. targets.Existing.SelectMany(ns => ExistingObjects.In(ns.Name, ns, stack))], targets.Gateway).Namespaces;
         var releases = namespaces.Select(ns => new HelmRelease(ns, targets.ObjectsIn(ns.Namespace, ns.IsDefined)))
             .ToList();
-        var plans = releases.ConvertAll(release => release.Plan());
+        var (plans, sources) = (releases.ConvertAll(release => release.Plan()), await writing);
         var (sender, document) = (targets.Sender(namespaces.Select(ns => ns.Namespace)), await DocumentAsync());
         if (releases.Exists(release => release.MayNeedUpgrade))
         {
@@ -52,9 +55,7 @@ internal sealed class ManifestStack(Invocation cli, InputFiles files, StackDeplo
             var desired = namespaces.Zip(plans, (ns, one) => StackDocument.Of(one) with
             {
                 Name = ns.Namespace, Create = ns.IsDefined, Quota = ns.Quota,
-                // The readers of one namespace must not see the objects of another.
-                Source = Manifest.SourceOf(
-                    [.. manifests.Where(item => ManifestPlanner.NamespaceOf(item, targets.Current) == ns.Namespace)]),
+                Source = sources.GetValueOrDefault(ns.Namespace) ?? Manifest.SourceOf([]),
             });
             var whole = await targets.DocumentAsync([.. desired], ct);
             return whole with { Only = StackDocument.NamedServices(cli, plans), Commit = await commit };
