@@ -255,6 +255,17 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_rotation_repeats_a_run_that_was_deployed_alone_after_the_rollback_of_its_dependent()
+    {
+        await DeployAsync(1);
+        await DeployAsync(2);
+        await _rig.SucceedAsync(RollBack);
+        await _rig.SucceedAsync("stack deploy -d --resolve-image never shop migrate", File(3));
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That(_rig.Runs, Is.EqualTo("1 2 3 3"));
+    }
+
+    [Test]
     public async Task A_rotation_does_not_repeat_a_run_whose_dependent_with_another_image_was_rolled_back()
     {
         await DeployAsync(1);

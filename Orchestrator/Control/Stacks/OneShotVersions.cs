@@ -49,12 +49,11 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
             return new OneShotInputs(before, held, projectFiles: []).VersionChangeSince(newest) is not null;
         // The rollback of a single service, by a user or after a failure, leaves no mark on the one-shot.
         var dependents = OneShots.DependentsOf(before, oneShot).ToList();
-        if (dependents.Count == 0 || !dependents.TrueForAll(IsRolledBack))
-            return false;
-        // A rollback that is older than a failed run is no response to it.
-        return newest.Outcome == JobOutcome.Failed
-            ? dependents.Exists(dependent => dependent.UpdateStatus!.StartedAt > newest.RequestedAt)
-            : dependents.TrueForAll(dependent => HasLeftImageOf(newest, dependent) || Predates(newest, dependent));
+        // A rollback that is older than the run is no response to it.
+        return dependents.TrueForAll(IsRolledBack)
+            && dependents.Exists(dependent => dependent.UpdateStatus!.StartedAt > newest.RequestedAt)
+            && (newest.Outcome == JobOutcome.Failed
+                || dependents.TrueForAll(one => HasLeftImageOf(newest, one) || Predates(newest, one)));
     }
 
     private bool HasDeployedBuild(StackRevision revision) => revision.HasSucceeded
