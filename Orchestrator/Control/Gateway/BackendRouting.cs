@@ -120,11 +120,18 @@ public sealed class BackendRouting
             : RouteLabels.WithRoutes(Newest, routes);
         foreach (var spec in serving.Where(spec => RouteLabels.HasOtherHosts(spec, Newest)))
             union = RouteLabels.WithCertificatesOf(_state, union, spec);
-        // Only a spec with a route has rules, and the tasks of a revision that has lost its routes may still run.
-        var withRules = Revisions.Select(revision => GatewayOptions.Domains.IsSet(revision.Spec)
-            ? revision.Spec
-            : RevisionRouting.SpecOf(_state, _service.Id, revision.Number));
-        return OlderProxies.WithOptionsForAll(union, Newest, withRules, onlyServing);
+        return OlderProxies.WithOptionsForAll(union, Newest, Revisions.Select(SpecWithRules), onlyServing);
+    }
+
+    /// <summary>Only a spec with a route has rules, and the tasks of a revision without routes may still run.</summary>
+    private ServiceSpec SpecWithRules(BackendRevision revision)
+    {
+        if (GatewayOptions.Domains.IsSet(revision.Spec))
+            return revision.Spec;
+        var own = RevisionRouting.SpecOf(_state, _service.Id, revision.Number);
+        return GatewayOptions.Domains.IsSet(own)
+            ? own
+            : RevisionRouting.LastWithDomains(_state, _service.Id, revision.Number)?.Spec ?? own;
     }
 
     /// <summary>The old redirects stay, because the old tasks may themselves redirect to a host that now redirects. A

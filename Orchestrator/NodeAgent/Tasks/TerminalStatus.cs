@@ -10,9 +10,11 @@ internal static class TerminalStatus
     public static string UnhealthyReason(TaskRecord task) =>
         task.LivenessError.Length > 0 ? $"liveness probe failed: {task.LivenessError}" : "unhealthy container";
 
+    /// <summary>The exit code tells how the stop went, so a container that ended with its host has none.</summary>
     /// <param name="container">null when there never was one</param>
-    public static TaskStatus OnShutdown(ContainerObservation? container, DateTimeOffset now) =>
-        Status(TaskState.Shutdown, "shutdown", container, now);
+    public static TaskStatus OnShutdown(ContainerObservation? container, DateTimeOffset now) => Status(
+        TaskState.Shutdown, "shutdown",
+        container is { Interruption: not null } ? container with { ExitCode = null } : container, now);
 
     /// <param name="stopped">the status of a task that the node has stopped</param>
     public static TaskStatus OnHostShutdown(TaskStatus stopped) =>
