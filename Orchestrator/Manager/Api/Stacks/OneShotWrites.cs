@@ -34,8 +34,8 @@ internal static class OneShotWrites
         ManagerContext manager, Func<ManagerContext, Task> write, Func<StateSnapshot, Release> releaseOf,
         CancellationToken ct)
     {
-        var state = manager.State;
-        if (manager.IsDryRun || !state.Services.Values.Any(service => OneShotHistory.MayBeKept(service)))
+        // The first one-shot may be created before the write commits, so a cluster without any takes no shortcut.
+        if (manager.IsDryRun)
         {
             await write(manager); // a deployment stages its own plan, after all of its writes
             return [];

@@ -249,7 +249,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 continue;
             _rolledBack.Remove(site.Spec.Name);
             var abandons = _runs.Last is { HasCompleted: true } last && last.Permit == _runs.Permit && SitesIn(after).Count() == 1
-                && _siteBeforeRun == VersionOf(site) && _siteBeforeRun!.Image != VersionOf(old)!.Image;
+                && _siteBeforeRun == VersionOf(site) && _siteBeforeRun!.Image != VersionOf(old)!.Image
+                && _siteBeforeRun.Image != last.Permit.Inputs.Image; // a shared run may be that of the restored version
             if (_isHeld != Answer.Yes)
                 (_isHeld, _isAbandonedBySite) = (abandons ? Answer.Yes : Answer.Open, true);
         }
