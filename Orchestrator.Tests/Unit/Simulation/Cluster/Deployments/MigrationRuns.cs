@@ -172,7 +172,12 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
     {
         _released.Remove(task.Id, out var permit);
         if (permit is not { Run: null })
+        {
             permit = UnusedPermitFor(inputs);
+            // A repetition may be rejected while the task of the shared run is still being prepared.
+            if (permit is { Repetition: { Run: null } repetition } && _released.ContainsValue(permit))
+                permit = repetition;
+        }
         SafetyViolation.Unless(
             permit is not null, Rule, () => $"{task.Id} runs {inputs}, and the permit is {Permit?.ToString() ?? "withdrawn"}");
         effects.Add(permit!.IsDue ? "due run" : "open run");
