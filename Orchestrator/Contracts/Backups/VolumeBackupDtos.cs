@@ -12,6 +12,10 @@ public sealed record BackupPolicyDto
     /// <summary><c>stop</c> (default), <c>command</c> or <c>live</c>.</summary>
     public string? Consistency { get; set; }
 
+    /// <summary>The preset that dumps and restores the database: <c>postgres</c>, <c>mariadb</c>, <c>mysql</c> or
+    /// <c>mongodb</c>. The managers then run its present commands instead of the two that the policy shows.</summary>
+    public string? Dump { get; set; }
+
     /// <summary>Runs in the task, and writes the dump to standard output. If absent while the consistency is
     /// <c>command</c>, the stored command is kept, along with the permissions of the user who set it.</summary>
     public IReadOnlyList<string>? Command { get; set; }

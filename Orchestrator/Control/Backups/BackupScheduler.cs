@@ -14,8 +14,8 @@ public static class BackupScheduler
 
     public static BackupRun NewRun(BackupPolicy policy, string volume, string id, DateTimeOffset now) => new()
     {
-        Id = id, Meta = ObjectMeta.New(now), Namespace = policy.Namespace, Volume = volume, Settings = policy.Settings,
-        PhaseStartedAt = now, Replica = policy.Settings.DumpsOneReplica ? new() : null,
+        Id = id, Meta = ObjectMeta.New(now), Namespace = policy.Namespace, Volume = volume, PhaseStartedAt = now,
+        Settings = policy.Settings.WithCurrentCommands(), Replica = policy.Settings.DumpsOneReplica ? new() : null,
     };
 
     /// <summary>The first scheduled time for which no backup has been queued yet.</summary>

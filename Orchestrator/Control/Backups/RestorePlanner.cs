@@ -85,10 +85,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     {
         if (PolicyForCommand(run.Source, taskToClone)?.Settings is not { RestoreCommand.IsEmpty: false } stored)
             return run;
+        var command = stored.WithCurrentCommands().RestoreCommand;
         var settings = run.Settings with
         {
-            Command = stored.RestoreCommand, RestoreCommand = stored.RestoreCommand,
-            CommandAccess = stored.CommandAccess,
+            Command = command, RestoreCommand = command, Preset = stored.Preset, CommandAccess = stored.CommandAccess,
         };
         return run with { Settings = settings };
     }

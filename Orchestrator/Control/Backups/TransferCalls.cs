@@ -69,7 +69,7 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
         {
             Tags = SnapshotNames.SafetySnapshotTagsOf(state.Cluster!, copy), FileName = SnapshotNames.FileOf(run),
         };
-        return new StepCall(settings.Repository, request) { SafetyDumpSettings = settings };
+        return new StepCall(settings.Repository, request) { SafetyDumpSettings = settings.WithCurrentCommands() };
     }
 
     private Volume LockedVolume(Func<Volume, bool> matches) =>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Serialization;
 
@@ -55,7 +56,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         var secretsAndConfigs = earlier.Files.ToDictionary(item => item.Id);
         return AreSame(earlier.Services, current.Services, (a, b) => StackObjects.AreSame(a.Spec, b.Spec))
             && AreSame(earlier.ServiceNames, current.ServiceNames, (a, b) => Canonical.Same(a, b))
-            && AreSame(earlier.BackupPolicies, current.BackupPolicies, (a, b) => Canonical.Same(a, b))
+            && AreSame(earlier.BackupPolicies, current.BackupPolicies,
+                (a, b) => Canonical.Same(a.Comparable(), b.Comparable()))
             && current.Files.All(item =>
                 secretsAndConfigs.TryGetValue(item.Id, out var old) && Canonical.Same(old, item));
 

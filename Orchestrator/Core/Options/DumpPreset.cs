@@ -1,7 +1,8 @@
 namespace Orchestrator.Core.Options;
 
 /// <summary>The commands of a backup policy that dump and restore a database in its official image.</summary>
-/// <remarks>A policy stores the commands and not the name, so managers of any version can run them.</remarks>
+/// <remarks>A policy stores the name, and each run gets the present commands. A restore command must therefore load
+/// the dumps of every release. Before you change a released preset, add it to <c>ReleasedPresets</c>.</remarks>
 public sealed record DumpPreset(string Name, ImmutableArray<string> Command, ImmutableArray<string> RestoreCommand)
 {
     /// <summary>Prints a variable of the image, or the file that the variable with the suffix _FILE names.</summary>

@@ -1,5 +1,6 @@
 using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Client.Commands.Backups;
 
@@ -65,7 +66,7 @@ internal static class BackupReport
         string?[] secrets = [repository.PasswordSecret, repository.AccessKeySecret, repository.SecretKeySecret];
         text.List("Secrets", secrets.OfType<string>());
         text.Line("Consistency", policy.Consistency);
-        if (DumpPreset.NameOf(policy.Command, policy.RestoreCommand) is { } preset)
+        if ((policy.Dump ?? ReleasedPresets.NameOf(policy.Command, policy.RestoreCommand)) is { } preset)
             text.Line("Dump", preset);
         else
         {

@@ -124,7 +124,7 @@ internal static class VolumeBackupCommand
             return (command, restore);
         if ((command ?? restore) is not null)
             throw CliException.Usage("--dump replaces --command and --restore-command: remove either it or them");
-        var preset = DumpPreset.Find(name)!;
+        var preset = DumpPreset.Find(name)!; // an older manager reads only the commands
         return (preset.Command, preset.RestoreCommand);
     }
 
@@ -151,6 +151,7 @@ internal static class VolumeBackupCommand
         {
             Repository = RepositoryFlags.Apply(cli, basePolicy.Repository),
             Consistency = consistency,
+            Dump = cli.Text("--dump"),
             Command = command,
             RestoreCommand = restore,
             Members = members,

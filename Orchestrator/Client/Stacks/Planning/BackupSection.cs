@@ -21,7 +21,8 @@ internal sealed class BackupSection(
     public BackupPolicyDto Read(string volume, string stack)
     {
         var (command, restoreCommand) = (Command("command"), Command("restore-command"));
-        if (Preset() is { } preset)
+        var preset = Preset();
+        if (preset is not null)
         {
             if (command.Count + restoreCommand.Count > 0)
                 section.Error("dump replaces command and restore-command: remove either it or them");
@@ -40,6 +41,7 @@ internal sealed class BackupSection(
                 Region = Text("region"),
                 CaCertificates = Text(CertificatesKey) is { } source ? certificatesOf(source) : null,
             },
+            Dump = preset?.Name,
             // Commands and Members are always sent, because a manager keeps the stored value of an omitted one.
             Command = command,
             RestoreCommand = restoreCommand,

@@ -83,6 +83,10 @@ public sealed record BackupSettings
 
     /// <summary>The default command of a restore. It reads the dump from standard input.</summary>
     [Key(7)] public ImmutableArray<string> RestoreCommand { get; init; } = [];
+
+    /// <summary>The name of a dump preset; empty for a user's own commands. A run has the preset's present commands. A
+    /// policy has those with which it was set, which only show that it takes dumps.</summary>
+    [Key(8)] public string Preset { get; init; } = "";
 }
 
 [MessagePackObject]

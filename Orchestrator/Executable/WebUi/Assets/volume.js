@@ -12,7 +12,7 @@ import { ago, bytes, capital, fullMoment } from './words.js';
 
 /**
  * @typedef {import('./volumes.js').Volume} Volume
- * @typedef {{Volume: string, Repository: {Location: string}, Consistency: string, Members?: string,
+ * @typedef {{Volume: string, Repository: {Location: string}, Consistency: string, Dump?: string, Members?: string,
  *     LastCheck?: {Time: string, Error?: string}}} Policy
  * @typedef {{ID: string, Time: string, Kind: string, Bytes?: number, OtherCluster?: string, Replaced?: boolean,
  *     BeforeRestore?: boolean, Together?: string[]}} Snapshot
@@ -87,7 +87,7 @@ export function volumeView([name]) {
         return [
             facts([
                 ['Repository', h('code', null, settings.Repository.Location)],
-                ['Method', Methods[settings.Consistency]],
+                ['Method', Methods[settings.Consistency] + (settings.Dump ? ` (${settings.Dump})` : '')],
                 ['Last backup', lastBackup(current.Backup)],
                 ['Next backup', nextBackup(current.Backup)],
                 ['Last verification', lastCheck(settings)],

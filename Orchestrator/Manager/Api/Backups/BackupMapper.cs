@@ -48,6 +48,7 @@ internal static class BackupMapper
                 CaCertificates = Wire.OrNull(repository.CaCertificates),
             },
             Consistency = isCluster ? null : Wire.Name(settings.Consistency),
+            Dump = settings.PresetName(),
             Command = settings.Command.IsEmpty ? null : settings.Command,
             RestoreCommand = settings.Command.IsEmpty ? null : settings.RestoreCommand,
             Schedule = Wire.OrNull(policy.Schedule),

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -80,7 +81,10 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (!_subject.IsCluster)
             BackupRequests.VolumeName(_ns, name);
         var old = StoredPolicy;
-        var settings = BackupRequests.Settings(WithStoredCommandDefaults(dto), name);
+        dto = RequestedPreset.Resolve(dto, old?.Settings);
+        var completed = WithStoredCommandDefaults(dto);
+        var settings = BackupRequests.Settings(completed, name)
+            with { Preset = state.AllowsNewFields() ? completed.Dump ?? "" : "" };
         var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
@@ -116,10 +120,13 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         if (StoredPolicy?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
             return dto;
+        var keepsBoth = dto is { Command: null, RestoreCommand: null };
+        var kept = keepsBoth ? stored : stored.WithCurrentCommands(); // half of a preset is no longer corrected
         return dto with
         {
-            Command = dto.Command ?? stored.Command,
-            RestoreCommand = dto.RestoreCommand ?? stored.RestoreCommand,
+            Dump = keepsBoth ? stored.PresetName() : dto.Dump,
+            Command = dto.Command ?? kept.Command,
+            RestoreCommand = dto.RestoreCommand ?? kept.RestoreCommand,
             Members = dto.Members ?? (stored.DumpsOneReplica ? "one" : "all"), // which replicas to dump
         };
     }

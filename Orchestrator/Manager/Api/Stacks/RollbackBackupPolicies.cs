@@ -1,3 +1,4 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Backups;
@@ -53,7 +54,7 @@ internal sealed class RollbackBackupPolicies(StateSnapshot state, StackRevision 
         var (volume, resolved) = (recorded.Volume, Resolve(state, revision, recorded));
         if (resolved.Settings.Retention != recorded.Settings.Retention)
             draft.Warn($"volume {volume} keeps its longer retention, so that the rollback deletes no snapshots");
-        if (Canonical.Same(RecordedBackupPolicy.Of(current), resolved))
+        if (Canonical.Same(RecordedBackupPolicy.Of(current).Comparable(), resolved.Comparable()))
             return;
         draft.Restore(StackChangeDto.BackupPolicy, volume, current);
         var next = recorded.Settings.Repository;

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
@@ -75,7 +76,8 @@ internal static class StackRevisionMapper
             .. Compare(StackChangeDto.ServiceName, item => item.ServiceNames, name => name.Name, WithoutDetails),
             .. Compare(StackChangeDto.Secret, item => Files(item, isSecret: true), file => file.Name, OfFile),
             .. Compare(StackChangeDto.Config, item => Files(item, isSecret: false), file => file.Name, OfFile),
-            .. Compare(StackChangeDto.BackupPolicy, item => item.BackupPolicies, item => item.Volume, WithoutDetails),
+            .. Compare(StackChangeDto.BackupPolicy, item => item.BackupPolicies.Select(PresetCommands.Comparable),
+                item => item.Volume, WithoutDetails),
         ];
 
         IEnumerable<RecordedFile> Files(StackRevision revision, bool isSecret) =>

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
@@ -43,7 +44,8 @@ internal static partial class FieldChanges
 
     private static (string Name, string? Text)[] Fields(BackupPolicyDto policy)
     {
-        var (repository, preset) = (policy.Repository, DumpPreset.NameOf(policy.Command, policy.RestoreCommand));
+        var repository = policy.Repository;
+        var preset = Wire.OrNull(policy.Dump ?? "") ?? ReleasedPresets.NameOf(policy.Command, policy.RestoreCommand);
         var downtime = policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null;
         if (policy.Consistency == "stop")
             downtime ??= DurationSyntax.Format(BackupDefaults.MaxDowntime);
