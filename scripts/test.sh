@@ -16,8 +16,8 @@ export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
 parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations generated-1 generated-2
-  generated-3 soak chaos benchmarks database applications newest-engine installation tutorial machines machine-stack
-  reboots)
+  generated-3 soak chaos benchmarks database postgres-guides applications newest-engine installation tutorial machines
+  machine-stack reboots)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -64,7 +64,7 @@ install_prerequisites() {
     scripts/lab-cache mongo
     scripts/lab-cache oauth2-proxy
     local entry
-    for entry in mongodb minio rabbitmq gitea django clients; do scripts/lab-cache $entry || return; done
+    for entry in mongodb minio rabbitmq gitea django clients pitr; do scripts/lab-cache $entry || return; done
   fi
 }
 
@@ -217,6 +217,8 @@ run_native_part() {
   local database='FullyQualifiedName~.PostgresHaTests.|FullyQualifiedName~.A_replaced_host'
   local other='FullyQualifiedName!~.PostgresHaTests.&FullyQualifiedName!~.A_replaced_host'
   other+='&FullyQualifiedName!~.Integration.Applications.'
+  local guides='FullyQualifiedName~.PointInTimeTests.|FullyQualifiedName~.PostgresUpgradeTests.'
+  other+='&FullyQualifiedName!~.PointInTimeTests.&FullyQualifiedName!~.PostgresUpgradeTests.'
   start_native_build
   case $1 in labs-? | benchmarks | installation) build_releases ;; esac
   await_prerequisites
@@ -230,6 +232,7 @@ run_native_part() {
       SWARMNET_OPERATIONS_SEEDS=$(seq -s, $((${1#*-} * 4 - 3)) $((${1#*-} * 4))) \
         run_integration "$1" "$quiet&FullyQualifiedName~.Generated." ;;
     database) run_integration "$1" "$quiet&($database)" ;;
+    postgres-guides) run_integration "$1" "$quiet&($guides)" ;;
     applications) run_integration "$1" "$quiet&FullyQualifiedName~.Integration.Applications." ;;
     newest-engine) run_on_newest_engine ;;
     soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;

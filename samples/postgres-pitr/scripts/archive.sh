@@ -1,4 +1,6 @@
-# shellcheck shell=bash disable=SC2034 # the other scripts use the variables
+#!/bin/bash
+# Shared by the other scripts, which source it.
+# shellcheck disable=SC2034 # they use the variables
 set -euo pipefail
 shopt -s inherit_errexit
 
@@ -12,14 +14,14 @@ sql() { psql -XAtqw -h "$PGBACKREST_PG1_SOCKET_PATH" -d postgres -c "$1"; }
 
 # `pgbackrest info` exits with 0 even if it cannot read the repository, which its status 99 reports.
 archive_info() { # archive_info FILTER: for jq
-  pgbackrest info --output=json |
-    jq -r ".[0] | if .status.code == 99 then error(\"cannot read the archive: \" + .repo[0].status.message) end | $1"
+  pgbackrest info --output=json | jq -r ".[0] | if .status.code == 99 then error(.repo[0].status.message) end | $1" ||
+    die "The archive cannot be read. Check the S3 server, its keys and the secret \"archive\"."
 }
 
 start_private_server() { # start_private_server OPTION ...: only the socket reaches it
   postgres "${archiving[@]}" -c listen_addresses= -c max_logical_replication_workers=0 "$@" >&2 </dev/null &
   server=$!
-  until pg_isready -q -h "$PGBACKREST_PG1_SOCKET_PATH"; do
+  until grep -qs '^ready' "$PGDATA/postmaster.pid"; do # pg_isready would log an error for each attempt
     kill -0 "$server" 2>/dev/null || die "PostgreSQL has failed: see its log above."
     sleep 1
   done
