@@ -39,14 +39,25 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
     {
         if (isDump && !run.IsDump)
-            throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
-                + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
-                + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
+            throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: {AdviceForDump()}");
         // A command from the backup policy is no error for a snapshot of files, which may predate its use of dumps.
         var isCommandFromRequest = run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true };
         if (!isDump && isCommandFromRequest)
             throw StorageException.Conflict(
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
+    }
+
+    private string AdviceForDump()
+    {
+        const string GiveCommand = "give volume restore the command that reads it with --command";
+        var isMounted = new VolumeSiblings(state, run.Namespace).ServicesOf(run.Volume).Any();
+        var canClone = TemporaryServices.SourceTaskOf(state, run.Namespace, run.Source) is not null;
+        if (!isMounted && !canClone)
+            return $"deploy a service whose database mounts volume {run.Volume}, which then loads it";
+        return new BackupCatalog(state).PolicyOf(run.Namespace, run.Source)?.Settings.RestoreCommand is [_, ..]
+            ? GiveCommand
+            : $"{GiveCommand}, or store that command: swarmnet volume backup --restore-command "
+                + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}";
     }
 
     private ResticSnapshot RequestedSnapshot() =>

@@ -27,6 +27,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     private readonly VolumeUsers _users = new(state);
     private readonly RestoreTargets _nodes = new(state, ns, target);
 
+    private bool IsTargetMounted => new VolumeSiblings(state, ns).ServicesOf(target).Any();
+
     /// <summary>Step 1: throws if the target cannot be restored now.</summary>
     public void RequireNoConflict()
     {
@@ -83,9 +85,11 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     /// executes <c>Command</c>. Its <c>RestoreCommand</c> records that the command came from a policy.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? taskToClone)
     {
-        if (PolicyForCommand(run.Source, taskToClone)?.Settings is not { RestoreCommand.IsEmpty: false } stored)
+        if (PolicyForCommand(run, taskToClone) is not { Settings: { RestoreCommand.IsEmpty: false } stored } policy)
             return run;
         var command = stored.WithCurrentCommands().RestoreCommand;
+        if (taskToClone is null && policy.Key != _catalog.PolicyOf(ns, target)?.Key)
+            BorrowedCommands.RequireNoAddressOfSource(state, run, command);
         var settings = run.Settings with
         {
             Command = command, RestoreCommand = command, Preset = stored.Preset, CommandAccess = stored.CommandAccess,
@@ -94,14 +98,17 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     }
 
     /// <returns>the policy whose restore command applies; null if files are restored</returns>
-    private BackupPolicy? PolicyForCommand(string source, ServiceTask? taskToClone)
+    private BackupPolicy? PolicyForCommand(BackupRun run, ServiceTask? taskToClone)
     {
-        var restoresTargetsOwnBackup = !options.HasSource && !options.HasRepository;
-        if (restoresTargetsOwnBackup || BackupPolicy.IsTemplate(target))
-            return _catalog.PolicyOf(ns, target) ?? _catalog.PolicyOf(ns, source);
-        // The request names another backup, whose format the target's command may not read. The source's command can
-        // read that format, but can run only in a clone of the source's task.
-        return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
+        var (ofTarget, ofSource) = (_catalog.PolicyOf(ns, target), _catalog.PolicyOf(ns, run.Source));
+        if ((!options.HasSource && !options.HasRepository) || BackupPolicy.IsTemplate(target))
+            return ofTarget ?? ofSource;
+        if (taskToClone is not null)
+            return ofSource;
+        // No database could load a dump, or only one replica of several would.
+        if (!IsTargetMounted || BackupPolicy.IsTemplate(_catalog.BackupNameOf(ns, target)))
+            return null;
+        return BorrowedCommands.Choose(ofTarget, ofSource);
     }
 
     /// <summary>Files are restored without a task, even if step 3 found one to clone.</summary>
