@@ -87,6 +87,28 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    public async Task A_required_repository_is_not_created()
+    {
+        Assert.That((await RunAsync(Prepare, _request with { RequiresRepository = true })).IsRepositoryMissing);
+        Assert.That(Directory.Exists(Repository), Is.False);
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task The_first_key_and_the_five_newest_added_keys_remain()
+    {
+        await MustAsync(Prepare);
+        for (var version = 1; version <= 6; version++)
+            await MustAsync(AddKey, _request with { Access = _request.Access with { NewPassword = $"Grüße ${version}" } });
+        Assert.That(Directory.GetFiles($"{Repository}/keys"), Has.Length.EqualTo(6));
+        foreach (var (password, opens) in new[] { ("password", true), ("Grüße $1", false), ("Grüße $2", true), ("Grüße $6", true) })
+        {
+            var result = await RunAsync(ResticOperation.List, _request with { Access = _request.Access with { Password = password } });
+            Assert.That((result.Error.Length == 0, result.IsWrongPassword), Is.EqualTo((opens, !opens)), password);
+        }
+    }
+
+    [Test]
     public async Task The_snapshot_of_a_volume_without_files_is_tagged()
     {
         await MustAsync(Prepare);

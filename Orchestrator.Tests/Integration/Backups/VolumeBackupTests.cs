@@ -122,6 +122,48 @@ internal sealed class VolumeBackupTests
         }
     }
 
+    [Test]
+    [Category("Long")]
+    public async Task A_vanished_repository_fails_the_backups_of_every_policy_until_it_is_accepted()
+    {
+        await RunAsync("volume", "backup", "data");
+        Directory.Move(Repository, $"{Repository}.unmounted");
+        await RunAsync("volume", "backup", "--cluster", "--like", "data", "--passphrase-file", Path.Combine(_daemon.Scratch, "password"));
+        Assert.That((await _daemon.SwarmnetAsync("volume", "backup", "data")).Errors, Does.Contain("--accept data"));
+        await RunAsync("volume", "backup", "--rm", "data");
+        Assert.That((await _daemon.SwarmnetAsync("volume", "backup", "--cluster")).Errors, Does.Contain("--accept --cluster"));
+        Assert.That(Directory.Exists(Repository), Is.False);
+        await RunAsync("volume", "backup", "--accept", "--cluster");
+        await RunAsync("volume", "backup", "--cluster");
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task Rotated_passwords_and_a_new_secret_reach_the_repository_without_a_backup()
+    {
+        await RunAsync("volume", "backup", "data");
+        Directory.Move(Repository, $"{Repository}.unmounted");
+        var file = Path.Combine(_daemon.Scratch, "password");
+        for (var version = 1; version <= 6; version++)
+        {
+            await File.WriteAllTextAsync(file, $"version {version}");
+            await RunAsync("secret", "update", "restic", file);
+        }
+        await Eventually.Get("the problem", () => _daemon.SwarmnetAsync("doctor"), result => result.Output.Contains("no repository at"));
+        Directory.Move($"{Repository}.unmounted", Repository);
+        await InTaskAsync("echo second >rows");
+        await RunAsync("volume", "restore", "data");
+        Assert.That(await InTaskAsync("cat rows"), Is.EqualTo("first"));
+
+        await File.WriteAllTextAsync(file, "the newest");
+        await RunAsync("secret", "create", "next", file);
+        await RunAsync("volume", "backup", "--password-secret", "next", "data");
+        await RunAsync("secret", "rm", "restic");
+        await Eventually.Get(
+            "the new key", () => Programs.RunAsync("restic", "-r", Repository, "-p", file, "--no-cache", "--no-lock", "snapshots"),
+            result => result.ExitCode == 0, TimeSpan.FromMinutes(2));
+    }
+
     private async Task KillInAsync(params string[] phases)
     {
         foreach (var phase in phases)

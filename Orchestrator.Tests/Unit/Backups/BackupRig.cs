@@ -28,6 +28,8 @@ internal sealed class BackupRig
 
     public Func<ResticStreamRequest, bool> Fails { get; set; } = _ => false;
 
+    public bool HasRepository { get; set; } = true;
+
     /// <summary>Called when a restore command starts.</summary>
     public Action OnLoad { get; set; } = () => { };
 
@@ -162,6 +164,8 @@ internal sealed class BackupRig
         var own = Snapshots.FindAll(one => one.Location == location && one.Host == request.Host);
         switch (request.Operation)
         {
+            case ResticOperation.Prepare when request.RequiresRepository && !HasRepository:
+                return new() { Error = "no repository", IsRepositoryMissing = true };
             case ResticOperation.List or ResticOperation.Prepare:
                 return new() { Snapshots = [.. own.Select(one => one.Snapshot).Where(one => one.Id.StartsWith(request.Snapshot, StringComparison.Ordinal))] };
             case ResticOperation.BackUpStopped or ResticOperation.BackUpLive or ResticOperation.BackUpStream:

@@ -157,7 +157,7 @@ internal sealed class DeclaredPolicyTests
     }
 
     [Test]
-    public async Task Neither_a_deployment_nor_a_rollback_replaces_the_password_of_existing_snapshots()
+    public async Task A_deployment_rotates_the_password_of_existing_snapshots_and_a_rollback_keeps_it()
     {
         await using var shop = await CommandCluster.StartAsync();
         const string FromFile = "stack deploy -d --resolve-image never shop";
@@ -167,10 +167,11 @@ internal sealed class DeclaredPolicyTests
         shop.Cluster.Plane.Apply(Change.Create(
             BackupScheduler.NewRun(policy, "data-1", "run", default) with { Phase = BackupPhase.Succeeded }));
 
-        Assert.That((await shop.RunAsync(FromFile, Compose(Basic, "third"))).Error, Does.Contain("restic key add"));
+        var deployed = await shop.RunAsync(FromFile, Compose(Basic, "third"));
+        Assert.That((deployed.ExitCode, deployed.Error.Contains("keep the new password")), Is.EqualTo((0, true)), deployed.Error);
         await shop.SucceedAsync(Rollback);
         Assert.That(shop.Cluster.State.In("").SecretNamed("shop_restic")!.Data.ToArray(),
-            Is.EqualTo("second"u8.ToArray()));
+            Is.EqualTo("third"u8.ToArray()));
     }
 
     [Test]

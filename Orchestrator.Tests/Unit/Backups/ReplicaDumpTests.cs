@@ -24,6 +24,15 @@ internal sealed class ReplicaDumpTests
     }
 
     [Test]
+    public void No_other_member_is_tried_if_the_repository_has_vanished()
+    {
+        var known = new KnownRepository { Location = "/backups", PasswordSecret = "restic", NodeId = new NodeId("a") };
+        _rig.Cluster.Plane.Propose(Transaction.Of(Change.Create(known)) with { Format = Transaction.CurrentFormat });
+        _rig.HasRepository = false;
+        Assert.That(BackUp("one").Error, Does.Contain("--accept"));
+    }
+
+    [Test]
     public void The_history_and_the_retention_continue_while_a_member_is_down()
     {
         var first = BackUp("one");

@@ -234,6 +234,7 @@ internal sealed class SafeRestoreTests
     public void Checks_rotate_through_the_data_daily_and_repeat_a_part_that_failed()
     {
         var plane = _rig.Cluster.Plane;
+        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         var subsets = new List<string>();
         foreach (var error in new[] { "", "damaged", "", "", "" })
         {
@@ -248,6 +249,23 @@ internal sealed class SafeRestoreTests
         Assert.That(subsets, Is.EqualTo(["1/28", "2/28", "2/28", "3/28", "4/28"]));
         var afterLastPart = RepositoryChecks.All(_rig.State).Single() with { LastCheck = new() { Target = "", Round = 27 } };
         Assert.That(RepositoryChecks.SubsetOf(afterLastPart), Is.EqualTo("1/28"));
+    }
+
+    [Test]
+    public void A_failed_check_whose_part_is_unknown_is_repeated_on_all_data_until_it_succeeds()
+    {
+        var (plane, used) = (_rig.Cluster.Plane, RepositoryChecks.All(_rig.State).Single());
+        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        var failed = new RepositoryCheck { Target = used.Target, Round = 5, Error = "damaged" };
+        plane.Apply(Change.Update(used.Policy with { Checks = [failed] }));
+        var subsets = new List<string>();
+        foreach (var error in new[] { "damaged", "", "" })
+        {
+            used = RepositoryChecks.All(_rig.State).Single();
+            subsets.Add(RepositoryChecks.SubsetOf(used));
+            plane.Apply([.. RepositoryChecks.Record(_rig.State, used, failed with { Round = used.NextRound, Error = error })]);
+        }
+        Assert.That(subsets, Is.EqualTo(["1/1", "1/1", "7/28"]));
     }
 
     private BackupRun Load() => _rig.Restore("data", run => run with { LoadsIntoNewVolume = true, CopiesFiles = true });

@@ -8,11 +8,11 @@ public static class BackupPolicyAdvice
     public static string RemovalWarning(this BackupPolicyDto policy) =>
         $"volume {policy.Volume} will no longer be backed up. {SnapshotHint(policy.Volume, policy.Repository)}";
 
-    /// <returns>null if the repository and its password secret are unchanged</returns>
-    public static string? MoveWarning(this BackupPolicyDto policy, string location, string passwordSecret) =>
-        (policy.Repository.Location, policy.Repository.PasswordSecret) == (location, passwordSecret)
+    /// <returns>null if the repository is unchanged</returns>
+    public static string? MoveWarning(this BackupPolicyDto policy, string location) =>
+        policy.Repository.Location == location
             ? null
-            : $"volume {policy.Volume} gets another backup repository or password secret. "
+            : $"volume {policy.Volume} gets another backup repository. "
                 + SnapshotHint(policy.Volume, policy.Repository);
 
     private static string SnapshotHint(string volume, BackupRepositoryDto repository)

@@ -36,20 +36,22 @@ internal sealed class BackupPreparation(
         var listing = history.ListingOf(run.Volume)!.Result;
         var isLost = IsRepositoryLost(run, listing);
         if (isLost)
-            _warnings.Add("the repository with the earlier backups was not found at "
-                + $"{run.Settings.Repository.Location}, so a new one was created. Mount its disk, or accept the new "
-                + "one with swarmnet volume backup --accept");
+            _warnings.Add($"the earlier backups are not in {run.Settings.Repository.Location} on this node, so a new "
+                + "repository was created. Mount the earlier one, or accept the new one with swarmnet volume backup "
+                + $"--accept {BackupCatalog.Arguments(run.Namespace, run.Volume)}");
+        if (listing.IsNewRepository && first.AcceptsData)
+            run = run with { Note = $"a new repository was created at {run.Settings.Repository.Location}" };
         return run with { IsRepositoryLost = isLost, IsOnNetworkStorage = listing.IsOnNetworkStorage };
     }
 
-    /// <summary>A repository is lost if restic had to create it although an earlier backup succeeded there, as when its
-    /// disk is not mounted. Later backups to the substitute inherit this, until one has <c>--accept</c>.</summary>
+    /// <summary>Whether the earlier backups were left in the folder of the volume's former node, or of a former leader.
+    /// Later backups to the new folder inherit this, until one has <c>--accept</c>.</summary>
     private bool IsRepositoryLost(BackupRun run, ResticResult listing)
     {
         var last = _catalog.BackupsOf(run.Namespace, run.Volume)
             .Where(earlier => earlier.Phase == BackupPhase.Succeeded && RunQueue.SharesRepository(run, earlier))
             .MaxBy(earlier => earlier.Meta.CreatedAt);
-        if (last is null || run.AcceptsData)
+        if (last is null || changes.Runs.Any(member => member.AcceptsData))
             return false;
         var isStillSubstitute = last.IsRepositoryLost && listing.Snapshots // restic may report an abbreviated ID
             .Any(snapshot => snapshot.Id.StartsWith(last.Snapshot, StringComparison.Ordinal));

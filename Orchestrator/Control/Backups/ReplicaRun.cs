@@ -82,7 +82,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     public BackupRun? Retry(ResticResult result)
     {
         var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
-        if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
+        // Another replica's node could create a substitute for a repository that has vanished.
+        if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed || result.IsRepositoryMissing)
             return null;
         var looksWiped = result.IsEmptied; // the dump is less than half as large as the last one
         var retry = run with { Warning = $"member {_selection.Volume}: {result.Error}" };

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Upgrades;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>A restic repository in use. <c>Target</c> is its location, plus the node for a local folder.</summary>
@@ -55,9 +57,13 @@ public static class RepositoryChecks
                 && (run.IsManual || last.Error.Length > 0));
     }
 
+    /// <summary>A failed check is repeated on its part, or on all data if that part is unknown.</summary>
     /// <returns><c>n/t</c> for restic's <c>--read-data-subset</c></returns>
-    public static string SubsetOf(UsedRepository repository) =>
-        FormattableString.Invariant($"{(repository.NextRound % Parts) + 1}/{Parts}");
+    public static string SubsetOf(UsedRepository repository) => repository.LastCheck switch
+    {
+        { Error.Length: > 0 } failed => failed.Subset.Length > 0 ? failed.Subset : "1/1",
+        _ => FormattableString.Invariant($"{(repository.NextRound % Parts) + 1}/{Parts}"),
+    };
 
     /// <summary>Stores the result in the policy, and drops the results of repositories no longer in use.</summary>
     /// <returns>nothing if the policy is gone</returns>
@@ -67,7 +73,8 @@ public static class RepositoryChecks
             return [];
         var otherTargets = All(state).Select(used => used.Target).Where(target => target != check.Target).ToHashSet();
         var kept = policy.Checks.Where(earlier => otherTargets.Contains(earlier.Target));
-        return [Change.Update(policy with { Checks = [.. kept, check] })];
+        var subset = state.AllowsNewFields() ? SubsetOf(repository) : "";
+        return [Change.Update(policy with { Checks = [.. kept, check with { Subset = subset }] })];
     }
 
     /// <summary>A local folder is a separate repository on each node, so its target includes the node ID.</summary>

@@ -5,14 +5,16 @@ public static class RepositorySecrets
 {
     private const int MaxLength = 1024;
 
+    /// <param name="password">replaces the value of the password secret</param>
     /// <exception cref="StorageException">a secret is missing, or is not one line of text</exception>
-    public static ResticAccess Resolve(StateSnapshot state, string ns, BackupRepository repository)
+    public static ResticAccess Resolve(
+        StateSnapshot state, string ns, BackupRepository repository, string? password = null)
     {
         var view = state.In(ns);
         return new ResticAccess
         {
             Location = repository.Location,
-            Password = TextOf(view, repository.PasswordSecret),
+            Password = password ?? TextOf(view, repository.PasswordSecret),
             AccessKey = repository.IsFolder ? "" : TextOf(view, repository.AccessKeySecret),
             SecretKey = repository.IsFolder ? "" : TextOf(view, repository.SecretKeySecret),
             Region = repository.Region,
@@ -22,6 +24,20 @@ public static class RepositorySecrets
     }
 
     /// <summary>Trimmed as restic trims a password file, so that the same file works with plain restic.</summary>
+    /// <returns>null unless the secret holds one line of text</returns>
+    internal static string? TextOf(SecretOrConfig secret)
+    {
+        try
+        {
+            var text = TextFile.Decode(secret.Data.Span).Trim();
+            return text.Length is > 0 and <= MaxLength && !text.Any(char.IsControl) && !secret.IsTemplate ? text : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
     private static string TextOf(StateSnapshot view, string name)
     {
         var secret = view.SecretNamed(name) ?? throw StorageException.Invalid(
@@ -30,18 +46,7 @@ public static class RepositorySecrets
         if (secret.Driver is not null)
             throw StorageException.Invalid($"secret {name} has a driver, which provides values only to tasks: use "
                 + "a secret with stored data");
-        string text;
-        try
-        {
-            text = TextFile.Decode(secret.Data.Span).Trim();
-        }
-        catch (FormatException)
-        {
-            text = ""; // reported below
-        }
-        return text.Length is > 0 and <= MaxLength && !text.Any(char.IsControl) && !secret.IsTemplate
-            ? text
-            : throw StorageException.Invalid(
-                $"secret {name} must hold one line of UTF-8 text of up to {MaxLength} characters, and no template");
+        return TextOf(secret) ?? throw StorageException.Invalid(
+            $"secret {name} must hold one line of UTF-8 text of up to {MaxLength} characters, and no template");
     }
 }

@@ -33,6 +33,9 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     private readonly BackupRun[] _groupRuns = RunGroups.RunsOf(state, run);
     private readonly List<VolumeSnapshots> _listings = [];
 
+    /// <summary>The node that runs restic for a backup of the cluster state.</summary>
+    public NodeId? Leader { get; init; }
+
     /// <summary>Valid after <see cref="Calls"/> has ended.</summary>
     public ResticResult Result { get; private set; } = new();
 
@@ -111,9 +114,12 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         foreach (var member in _groupRuns)
         {
             var volume = run.IsRestore ? member.Source : member.Volume;
-            var call = new StepCall(member.Settings.Repository, NewRequest(run, operation, volume));
+            var (repository, request) = (member.Settings.Repository, NewRequest(run, operation, volume));
+            var mustExist = operation == ResticOperation.Prepare && !_groupRuns.Any(one => one.AcceptsData)
+                && KnownRepositories.MustExist(state, repository.Location, run.NodeId ?? Leader);
+            var call = new StepCall(repository, request with { RequiresRepository = mustExist });
             yield return call;
-            var result = call.Result;
+            var result = mustExist && call.Result.IsRepositoryMissing ? VanishedError(member) : call.Result;
             var needsSnapshot = run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0;
             if (needsSnapshot && !result.Snapshots.Any(item => SnapshotNames.BelongsTo(item, run)))
             {
@@ -128,6 +134,15 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
                 yield break;
         }
     }
+
+    private static ResticResult VanishedError(BackupRun member) => new()
+    {
+        IsRepositoryMissing = true,
+        Error = $"there is no repository at {member.Settings.Repository.Location} any more: "
+            + (member.Settings.Repository.IsFolder ? "mount its disk or share" : "check the bucket")
+            + ". To create it again without the earlier backups, run swarmnet volume backup --accept "
+            + BackupCatalog.Arguments(member.Namespace, member.Volume),
+    };
 
     /// <summary>Lists the snapshots of siblings: volumes that were once backed up with the group's volumes, but are not
     /// in the group now. A failure is stored in that volume's listing, and does not fail the phase.</summary>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Volumes;
 
@@ -73,7 +74,8 @@ public sealed class InUse(StateSnapshot state)
         .Concat(RetainedSpecs().SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
 
     /// <summary>The secret and config versions that garbage collection must keep, so that a rollback to any retained
-    /// service or stack revision works. This covers the specs in use too, as their revisions never expire.</summary>
+    /// service or stack revision works. This covers the specs in use too, as their revisions never expire. It must
+    /// also keep the passwords that a backup repository may need.</summary>
     /// <param name="expiring">revisions that the same transaction deletes</param>
     public IEnumerable<FileId> RetainedFiles(IEnumerable<IStoreObject> expiring)
     {
@@ -81,7 +83,7 @@ public sealed class InUse(StateSnapshot state)
         var keptOfStacks = state.All(StoredKinds.StackRevisions).Values.Where(item => !expiringKeys.Contains(item.Key));
         var keptOfServices = state.Revisions.Values.Where(item => !expiringKeys.Contains(item.Key));
         return keptOfServices.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(file => file.Id)
-            .Concat(keptOfStacks.SelectMany(FilesOf));
+            .Concat(keptOfStacks.SelectMany(FilesOf)).Concat(RepositoryPasswords.RetainedVersions(state));
     }
 
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)

@@ -135,6 +135,8 @@ public static class StoredKinds
 
     public static readonly StoredKind<BuildRecord> Builds = new(Table.Builds, "build");
 
+    public static readonly StoredKind<KnownRepository> Repositories = new(Table.Repositories, "backup repository");
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -142,7 +144,7 @@ public static class StoredKinds
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
-        Problems, StackPathTables, TransactionParts, RouteSequences, Builds,
+        Problems, StackPathTables, TransactionParts, RouteSequences, Builds, Repositories,
     ];
 
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];

@@ -10,4 +10,7 @@ public static class OlderAgents
 
     /// <summary>The upgrade of a node also closes the metadata service for its running tasks.</summary>
     public static bool FiltersMetadata(this Node node) => !UpgradeGate.IsOlder(node.Description.DaemonVersion);
+
+    /// <summary>An older agent creates any missing backup repository, and cannot add a key to one.</summary>
+    public static bool GuardsRepositories(this Node node) => !UpgradeGate.IsOlder(node.Description.DaemonVersion);
 }

@@ -42,6 +42,7 @@ namespace Orchestrator.Core.Model;
 [Union(38, typeof(TransactionPart))]
 [Union(39, typeof(RouteSequence))]
 [Union(40, typeof(BuildRecord))]
+[Union(41, typeof(KnownRepository))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -123,6 +124,7 @@ public enum Table
     TransactionParts = 38,
     RouteSequences = 39,
     Builds = 40,
+    Repositories = 41, // of backups
 }
 
 [MessagePackObject]

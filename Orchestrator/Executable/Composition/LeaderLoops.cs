@@ -165,6 +165,8 @@ internal sealed class LeaderLoops
         loops.Start("backups", new BackupLoop(backups, logs.For("Leader.Backups.BackupLoop")).RunAsync);
         loops.Start("repository checks", new RepositoryCheckLoop(
             backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
+        loops.Start("repository keys", new RepositoryKeyLoop(
+            backups, logs.For("Leader.Backups.RepositoryKeyLoop")).RunAsync);
         loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, time, _context.Ids)
         {
             Logger = logs.For("Leader.Volumes.VolumeMoveLoop"),

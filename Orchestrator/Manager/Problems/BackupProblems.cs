@@ -15,7 +15,8 @@ internal static class BackupProblems
         var catalog = new BackupCatalog(state);
         var restoreProblems = catalog.Runs.Select(runs => OfRestore([.. runs], now)).OfType<Problem>();
         var repositoryProblems = RepositoryChecks.All(state).Select(OfRepository).OfType<Problem>();
-        return OfPolicies(state, catalog, now).Concat(restoreProblems).Concat(repositoryProblems);
+        return OfPolicies(state, catalog, now).Concat(restoreProblems).Concat(repositoryProblems)
+            .Concat(PasswordProblems.Of(state));
     }
 
     /// <param name="runs">the backups and restores of one volume, oldest first</param>

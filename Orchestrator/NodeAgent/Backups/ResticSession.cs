@@ -77,6 +77,8 @@ internal sealed class ResticSession(
             {
                 Error = e.Message + (e is ResticException ? AddressHint() : ""),
                 IsEmptied = e is ResticException { IsEmptied: true },
+                IsWrongPassword = e is ResticException { IsWrongPassword: true },
+                IsRepositoryMissing = e is ResticException { IsRepositoryMissing: true },
             };
         }
     }
@@ -112,6 +114,7 @@ internal sealed class ResticSession(
             ResticOperation.RestoreStream => await repository.RestoreAsync(SendOutputAsync, ct),
             ResticOperation.CopyVolume => await CopyVolumeAsync(program, ct),
             ResticOperation.Verify => await repository.VerifyAsync(ct),
+            ResticOperation.AddKey => await repository.AddKeyAsync(ct),
             _ => throw new ResticException("this version of swarmnet does not support the operation: upgrade the node"),
         };
 

@@ -72,7 +72,8 @@ internal static class AdministrationOperations
             mkdir $N && mount -t tmpfs -o size=16m $N $N
             swarmnet volume backup --repository $PWD/$N --password-secret restic --consistency live --schedule @yearly $N && swarmnet volume backup $N
             eventually 'umount $N'
-            for _ in $(seq 0 $ONE); do swarmnet volume backup $N; done; swarmnet doctor | grep "not found at $PWD/$N"
+            for _ in $(seq 0 $ONE); do fails swarmnet volume backup $N; done; swarmnet doctor | grep "no repository at $PWD/$N"
+            swarmnet volume backup --accept $N
             swarmnet service rm $N && swarmnet volume backup --rm $N
             """),
         Lines("manifests", """

@@ -19,13 +19,18 @@ internal static class BackupRoutes
             Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
             Errors = [400, 404, 409],
         },
-        new($"POST {Volume}/accept", "acceptVolumeData", "Start a backup that accepts the data of a replaced volume")
+        new($"POST {Volume}/accept", "acceptVolumeData", "Start a backup that accepts a replaced volume or a vanished repository")
         {
             Parameters = [new("name", "Name of the volume. It may contain `{{.Task.Slot}}`.")],
             Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
             Errors = [400, 404],
         },
         .. Of(Volume, "Volume", "a volume", [new("name", "Name of the volume. Except for snapshots, it may contain `{{.Task.Slot}}`.")]),
+        new("POST /swarmnet/v1/cluster-backup/accept", "acceptClusterRepository", "Start a backup that creates a vanished repository again")
+        {
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
+            Errors = [400, 404],
+        },
         .. Of("/swarmnet/v1/cluster-backup", "Cluster", "the cluster state", []),
     ];
 

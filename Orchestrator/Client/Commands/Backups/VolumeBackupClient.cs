@@ -28,8 +28,6 @@ internal static class VolumeBackupClient
     public static Task<BackupResponseDto> StartBackupAsync(
         this ApiClient api, string volume, bool acceptsData, CancellationToken ct)
     {
-        if (acceptsData && volume.Length == 0)
-            throw CliException.Usage("--accept applies only to volumes");
         var path = PathOf(volume, acceptsData ? "/accept" : "/runs");
         return api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct);
     }

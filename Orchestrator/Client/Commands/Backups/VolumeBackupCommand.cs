@@ -31,7 +31,7 @@ internal static class VolumeBackupCommand
             Flag.Switch("--rm", "Remove the policy. The snapshots are kept"),
             Flag.Switch("--show", "Show the policy and the recent backups and restores"),
             Flag.Switch("--cancel", "Cancel the backup or restore in progress"),
-            Flag.Switch("--accept", "Back up a volume that was reset or replaced, and accept its data as current"),
+            Flag.Switch("--accept", "Back up and accept a replaced volume's data, or create a vanished repository"),
             Flag.Switch("--detach", "Start the backup without waiting for it", "-d"),
         ],
     };

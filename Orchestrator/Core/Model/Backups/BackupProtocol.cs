@@ -71,6 +71,9 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The restore of a dump fails once the disk of <see cref="Volume"/> is almost full. Set when the dump is
     /// loaded into a new copy of the volume, because such a load can fail safely.</summary>
     [Key(17)] public bool KeepsFreeSpace { get; init; }
+
+    /// <summary><see cref="ResticOperation.Prepare"/> fails instead of initializing a missing repository.</summary>
+    [Key(18)] public bool RequiresRepository { get; init; }
 }
 
 public enum ResticOperation
@@ -99,6 +102,9 @@ public enum ResticOperation
 
     /// <summary>Checks the repository's structure, and reads a part of its data.</summary>
     Verify = 11,
+
+    /// <summary>Makes <see cref="ResticAccess.NewPassword"/> open the repository too.</summary>
+    AddKey = 12,
 }
 
 [MessagePackObject]
@@ -118,6 +124,8 @@ public sealed record ResticAccess
 
     /// <summary>Selects restic's cache directory, of which each namespace has its own.</summary>
     [Key(6)] public string Namespace { get; init; } = "";
+
+    [Key(7)] public string NewPassword { get; init; } = "";
 
     /// <summary>Omits the credentials.</summary>
     public override string ToString() => Location;
@@ -178,6 +186,11 @@ public sealed record ResticResult
 
     /// <summary>Information for the user that is not a warning.</summary>
     [Key(10)] public string Note { get; init; } = "";
+
+    [Key(11)] public bool IsWrongPassword { get; init; }
+
+    /// <summary>The storage has responded, and has no repository.</summary>
+    [Key(12)] public bool IsRepositoryMissing { get; init; }
 }
 
 [MessagePackObject]

@@ -96,8 +96,8 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
 
     [Key(34)] public bool IsCancelled { get; init; }
 
-    /// <summary>A backup did not find the repository of earlier backups, and created a new one. Later backups inherit
-    /// this, until the old repository is back or a user accepts the new one.</summary>
+    /// <summary>The earlier backups are in another node's folder, so this one created a new repository. Later backups
+    /// inherit this, until the old repository is back or a user accepts the new one.</summary>
     [Key(35)] public bool IsRepositoryLost { get; init; }
 
     /// <summary>With <see cref="CopiesFiles"/>: the task's other volumes that get a new Docker volume too, because the

@@ -14,4 +14,7 @@ public sealed record RepositoryCheck
 
     /// <summary>Empty if the repository is intact.</summary>
     [Key(3)] public string Error { get; init; } = "";
+
+    /// <summary>The part of the data that was read, as <c>N/TOTAL</c>; empty if unknown.</summary>
+    [Key(4)] public string Subset { get; init; } = "";
 }

@@ -29,8 +29,6 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
         routes.MapPost($"{Volumes}/{{name}}/restore", Named(RestoreAsync)).Requires(Verb.Update, Kind);
-        // Backs up a volume that was emptied or replaced, and confirms that its data supersedes the older snapshots.
-        routes.MapPost($"{Volumes}/{{name}}/accept", Named(Start(acceptsData: true))).Requires(Verb.Create, Kind);
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
         Map(routes, "/swarmnet/v1/cluster-backup", _ => new(Verb.Create, "backup"));
     }
@@ -42,6 +40,8 @@ internal sealed class BackupEndpoints(ApiContext context)
         routes.MapDelete(path, Named(RemovePolicyAsync)).WithMetadata(permission(Verb.Delete));
         routes.MapGet($"{path}/runs", Named(ListRunsAsync)).WithMetadata(permission(Verb.Read));
         routes.MapPost($"{path}/runs", Named(Start(acceptsData: false))).WithMetadata(permission(Verb.Create));
+        // Confirms that replaced data supersedes the older snapshots, and that a vanished repository may be created.
+        routes.MapPost($"{path}/accept", Named(Start(acceptsData: true))).WithMetadata(permission(Verb.Create));
         routes.MapPost($"{path}/cancel", Named(CancelAsync)).WithMetadata(permission(Verb.Update));
         routes.MapPost($"{path}/snapshots", Named(ListSnapshotsAsync)).OnlyReads().WithMetadata(permission(Verb.Read));
     }
@@ -156,15 +156,15 @@ internal sealed class BackupEndpoints(ApiContext context)
             : DefaultNode(state, ns, name, repository);
         var request = new ResticStreamRequest
         {
-            Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, ns, repository),
-            Host = SnapshotNames.HostOf(ns, name), StallLimit = StepPlan.ListTimeout,
+            Operation = ResticOperation.List, Host = SnapshotNames.HostOf(ns, name), StallLimit = StepPlan.ListTimeout,
         };
         try
         {
             if (Interlocked.Increment(ref _listings) > MaxListings)
                 throw ApiException.Unavailable("too many snapshot listings are in progress: try again");
-            var result = await new ResticExchange(manager.Streams, manager.Time)
-                .TryAsync(node.Id, request, http.RequestAborted);
+            var send = new ResticExchange(manager.Streams, manager.Time).TrySender(node.Id);
+            var result = await new RepositoryClient(state, ns, node.Id, send)
+                .RunAsync(repository, request, http.RequestAborted);
             if (result.Error.Length > 0)
                 throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
             var snapshots = BackupMapper.ToDto(state, ns, name, result.Snapshots);

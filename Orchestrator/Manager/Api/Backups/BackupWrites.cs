@@ -35,7 +35,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var secrets = policy.Settings.Repository.Secrets().Select(secret => state.In(_ns).SecretNamed(secret)!);
         var secretsUnchanged = secrets.DistinctBy(secret => secret.Id).Select(Change.Precondition);
         var write = StoredPolicy is { } old ? Change.Update(WithHistoryOf(old, policy)) : Change.Create(policy);
-        return [write, .. secretsUnchanged];
+        var earlier = _subject.Catalog.PolicyOf(_ns, name); // may be that of a template
+        return [write, .. secretsUnchanged, .. KnownRepositories.AfterPolicyChange(state, earlier, policy, _now)];
     }
 
     /// <summary>Also cancels the policy's backups and deletes their history. Existing snapshots are kept.</summary>

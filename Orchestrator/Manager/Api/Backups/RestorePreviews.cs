@@ -52,11 +52,10 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         if (_failures.TryGetValue((node, call.Repository), out var earlierFailure))
             return earlierFailure;
         // Clear the run ID: the agent would otherwise cancel the restic operation of a restore that is in progress.
-        var request = call.Request with
-        {
-            RunId = "", Access = RepositorySecrets.Resolve(state, manager.Namespace, call.Repository),
-        };
-        var result = await new ResticExchange(manager.Streams, manager.Time).TryAsync(node, request, ct);
+        var request = call.Request with { RunId = "" };
+        var send = new ResticExchange(manager.Streams, manager.Time).TrySender(node);
+        var result = await new RepositoryClient(state, manager.Namespace, node, send)
+            .RunAsync(call.Repository, request, ct);
         if (result.Error.Length > 0)
             _failures[(node, call.Repository)] = result;
         return result;

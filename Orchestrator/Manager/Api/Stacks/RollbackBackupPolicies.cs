@@ -57,8 +57,7 @@ internal sealed class RollbackBackupPolicies(StateSnapshot state, StackRevision 
         if (Canonical.Same(RecordedBackupPolicy.Of(current).Comparable(), resolved.Comparable()))
             return;
         draft.Restore(StackChangeDto.BackupPolicy, volume, current);
-        var next = recorded.Settings.Repository;
-        if (DtoOf(current).MoveWarning(next.Location, next.PasswordSecret) is { } moved)
+        if (DtoOf(current).MoveWarning(recorded.Settings.Repository.Location) is { } moved)
             draft.Warn(moved);
     }
 

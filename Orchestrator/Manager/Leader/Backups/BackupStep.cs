@@ -8,7 +8,10 @@ internal sealed class BackupStep(
     BackupContext context, StateSnapshot state, BackupRun run, Action<ResticReport> progress,
     Func<ResticResult, CancellationToken, Task> storeMessages)
 {
-    private readonly StepPlan _plan = new(state, run);
+    private readonly StepPlan _plan = new(state, run) { Leader = context.Self };
+
+    /// <inheritdoc cref="RepositoryClient.Opened"/>
+    public Func<KnownRepository, bool, CancellationToken, Task>? Opened { get; init; }
 
     public IReadOnlyList<VolumeSnapshots> Listings => _plan.Listings;
 
@@ -20,11 +23,13 @@ internal sealed class BackupStep(
         // A backup of the cluster state also covers the images that were pushed to nodes instead of a registry.
         var images = run.IsCluster ? new ImageBackups(context.Streams, context.Time, context.Self, state) : null;
         var warning = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
+        var client = CreateClient();
         foreach (var call in _plan.Calls()) // lazy: the plan reads each call's Result to choose the next call
         {
             if (call.MessagesToStore is { } messages)
                 await storeMessages(messages, ct);
-            var result = await SendAsync(call, ct);
+            var result = await client.RunAsync(
+                call.Repository, call.Request, (request, token) => SendAsync(call, request, token), ct);
             call.Result = result with { Error = BackupWorker.Sanitize(result.Error) };
         }
         if (images is not null && run.Phase == BackupPhase.Pruning && _plan.Result.Error.Length == 0
@@ -36,9 +41,18 @@ internal sealed class BackupStep(
         return warning.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Sanitize(warning) };
     }
 
-    private async Task<ResticResult> SendAsync(StepCall call, CancellationToken ct)
+    private RepositoryClient CreateClient()
     {
-        var request = call.Request with { Access = RepositorySecrets.Resolve(state, run.Namespace, call.Repository) };
+        var node = run.NodeId ?? context.Self;
+        var isPreparing = run.Phase == BackupPhase.Preparing;
+        return new(state, run.Namespace, node, new ResticExchange(context.Streams, context.Time).Sender(node))
+        {
+            AddsKey = isPreparing && !run.IsRestore, Opened = isPreparing ? Opened : null,
+        };
+    }
+
+    private async Task<ResticResult> SendAsync(StepCall call, ResticStreamRequest request, CancellationToken ct)
+    {
         try
         {
             return await (request.Operation switch

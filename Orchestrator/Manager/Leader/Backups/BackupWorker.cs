@@ -79,7 +79,10 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var step = new BackupStep(
-            context, context.Store.Current, run, report => _progress = report, StoreMessagesAsync);
+            context, context.Store.Current, run, report => _progress = report, StoreMessagesAsync)
+        {
+            Opened = RecordRepositoryAsync,
+        };
         _listings = step.Listings;
         var work = step.RunAsync(lifetime.Token);
         try
@@ -114,6 +117,9 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         if (FindPendingRun(context.Store.Current) is null) // nothing may have been stored, so nothing may be loaded
             throw StorageException.Conflict("the restore was cancelled");
     }
+
+    private Task RecordRepositoryAsync(KnownRepository opened, bool isNew, CancellationToken ct) =>
+        WriteAsync((state, _) => KnownRepositories.Record(state, opened, isNew, context.Time.GetUtcNow()), ct);
 
     private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) => WriteAsync((_, run) =>
     {

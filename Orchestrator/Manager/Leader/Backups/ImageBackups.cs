@@ -17,6 +17,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
 
     private readonly NodeImages _nodeImages = new(streams, time);
     private readonly BackupOwners _owners = new(state.Cluster!);
+    private RepositoryClient? _client;
 
     /// <summary>Backs up the images of the current services that this cluster has not backed up yet.</summary>
     /// <returns>a warning; empty if all images are in the repository</returns>
@@ -154,12 +155,12 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         {
             var policy = new BackupCatalog(state).PolicyOf("", "") // empty names select the cluster state
                 ?? throw StorageException.Conflict("the cluster state has no backup policy");
-            return await exchange.TryAsync(self, request with
+            _client ??= new(state, policy.Namespace, self, new ResticExchange(streams, time).TrySender(self));
+            return await _client.RunAsync(policy.Settings.Repository, request with
             {
-                Access = RepositorySecrets.Resolve(state, policy.Namespace, policy.Settings.Repository),
                 Host = SnapshotNames.ImageHost, FileName = FileName,
                 StallLimit = request.Operation == ResticOperation.List ? StepPlan.ListTimeout : StepPlan.StallTimeout,
-            }, ct);
+            }, exchange.TrySender(self), ct);
         }
         catch (StorageException e)
         {

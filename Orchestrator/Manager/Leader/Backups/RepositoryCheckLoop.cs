@@ -53,11 +53,12 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
             var request = new ResticStreamRequest
             {
                 Operation = ResticOperation.Verify, Subset = RepositoryChecks.SubsetOf(repository),
-                Access = RepositorySecrets.Resolve(state, policy.Namespace, policy.Settings.Repository),
                 StallLimit = StepPlan.StallTimeout,
             };
-            var result = await new ResticExchange(context.Streams, context.Time)
-                .RunAsync(repository.Backups[0].NodeId ?? context.Self, request, ct);
+            var node = repository.Backups[0].NodeId ?? context.Self;
+            var send = new ResticExchange(context.Streams, context.Time).Sender(node);
+            var result = await new RepositoryClient(state, policy.Namespace, node, send)
+                .RunAsync(policy.Settings.Repository, request, ct);
             return result.IsLocked ? null : BackupWorker.Sanitize(result.Error);
         }
         catch (Exception e) when (e is NodeStreamException or IOException or StorageException)

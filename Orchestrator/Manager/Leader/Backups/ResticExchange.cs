@@ -89,6 +89,11 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         }
     }
 
+    public ResticSender Sender(NodeId node) => (request, ct) => RunAsync(node, request, ct);
+
+    /// <inheritdoc cref="TryAsync"/>
+    public ResticSender TrySender(NodeId node) => (request, ct) => TryAsync(node, request, ct);
+
     private async Task<ResticResult> ReceiveAsync(NodeStream stream, CancellationToken ct)
     {
         while (true)

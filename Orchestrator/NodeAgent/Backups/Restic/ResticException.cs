@@ -7,4 +7,8 @@ internal sealed class ResticException(string message) : Exception(message)
 
     /// <inheritdoc cref="ResticResult.IsEmptied"/>
     public bool IsEmptied { get; init; }
+
+    public bool IsWrongPassword { get; init; }
+
+    public bool IsRepositoryMissing { get; init; }
 }

@@ -29,11 +29,13 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 
     public bool IsLocked => Code == LockedCode || (Code == 1 && Mentions("repository is already locked"));
 
+    private bool IsWrongPassword => Code == WrongPasswordCode || Mentions("wrong password or no key found");
+
     public string Message
     {
         get
         {
-            if (Code == WrongPasswordCode || Mentions("wrong password or no key found"))
+            if (IsWrongPassword)
                 return "the password does not open the repository: check the password secret";
             var lines = Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line)) // from the fatal error, if any
                 .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal))
@@ -51,7 +53,7 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
     public void EnsureSuccess()
     {
         if (Code != 0)
-            throw new ResticException(Message) { IsLocked = IsLocked };
+            throw new ResticException(Message) { IsLocked = IsLocked, IsWrongPassword = IsWrongPassword };
     }
 
     /// <summary>A server may echo a key in its error. A short access key stays: it only names the account, is often

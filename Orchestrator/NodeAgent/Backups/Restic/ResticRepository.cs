@@ -35,13 +35,21 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     public async Task<ResticResult> PrepareAsync(CancellationToken ct)
     {
         await CheckVersionAsync(ct);
-        var (result, location) = (await ListAsync(creates: true, ct), request.Access.Location);
+        return await ListAsync(creates: !request.RequiresRepository, ct);
+    }
+
+    public async Task<ResticResult> ListAsync(bool creates, CancellationToken ct)
+    {
+        var (result, location) = (await OpenAsync(creates, ct), request.Access.Location);
         var isRemote = location.StartsWith('/')
             && await Task.Run(() => new DriveInfo(location).DriveType == DriveType.Network, ct).WaitAsync(ct);
         return result with { IsOnNetworkStorage = isRemote };
     }
 
-    public async Task<ResticResult> ListAsync(bool creates, CancellationToken ct)
+    public Task<ResticResult> AddKeyAsync(CancellationToken ct) =>
+        new ResticKeys(restic).AddAsync(request.Access.NewPassword, ct);
+
+    private async Task<ResticResult> OpenAsync(bool creates, CancellationToken ct)
     {
         var (exit, snapshots) = await SnapshotsAsync(request.Host, [ResticSnapshot.Tag], request.Snapshot, ct);
         if (!exit.IsRepositoryMissing)
@@ -50,7 +58,10 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             return new ResticResult { Snapshots = snapshots };
         }
         if (!creates)
-            throw new ResticException($"there is no repository at {request.Access.Location}");
+            throw new ResticException($"there is no repository at {request.Access.Location}")
+            {
+                IsRepositoryMissing = true,
+            };
         await RunAsync(["init"], ct);
         return new ResticResult { IsNewRepository = true };
     }
