@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Audit;
 using Orchestrator.Core.Plugins;
 using Orchestrator.Core.Security;
+using Orchestrator.NodeAgent.Backups.RestoreTests;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -50,7 +51,9 @@ public sealed record AgentContext(
     /// <inheritdoc cref="OomScores.CanLower"/>
     public bool CanLowerOomScore { get; init; } = OomScores.CanLower;
 
-    internal TaskFileStore Files { get; } = new(Options.MemoryDirectory);
+    internal TaskFileStore Files { get; init; } = new(Options.MemoryDirectory);
+
+    internal TestServerSlot TestServer { get; } = new();
 
     public DateTimeOffset Now => Clock.GetUtcNow();
 

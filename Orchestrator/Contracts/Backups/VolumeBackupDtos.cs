@@ -16,6 +16,10 @@ public sealed record BackupPolicyDto
     /// <c>mongodb</c>. The managers then run its present commands instead of the two that the policy shows.</summary>
     public string? Dump { get; set; }
 
+    /// <summary>Whether a preset's dumps are loaded into a temporary container, to prove that they can be restored.
+    /// If absent, the stored setting is kept. The default is true.</summary>
+    public bool? RestoreTest { get; set; }
+
     /// <summary>Runs in the task, and writes the dump to standard output. If absent while the consistency is
     /// <c>command</c>, the stored command is kept, along with the permissions of the user who set it.</summary>
     public IReadOnlyList<string>? Command { get; set; }
@@ -103,6 +107,15 @@ public sealed record BackupStatusDto
 
     /// <summary>The warning of the last successful backup.</summary>
     public string? Warning { get; set; }
+
+    /// <summary>When a restore test or a restore last succeeded.</summary>
+    public DateTimeOffset? LastRestore { get; set; }
+
+    /// <summary>Why the restore test could not load a dump. It stays until a test succeeds.</summary>
+    public string? RestoreError { get; set; }
+
+    /// <summary>Why the volume's dumps have no current result of a restore test.</summary>
+    public string? NotProven { get; set; }
 }
 
 public sealed record BackupRunDto

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Backups.RestoreTests;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Volumes;
 
@@ -111,7 +112,8 @@ public sealed class BackupCatalog(StateSnapshot state)
             Error: scheduleError.Length > 0
                 ? $"the schedule cannot run: {scheduleError}"
                 : failures.LastOrDefault()?.Error,
-            Warning: lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null);
+            Warning: lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null,
+            Restore: RestoreStatus.Of(state, this, policy, volume));
     }
 
     /// <returns>null without a policy</returns>

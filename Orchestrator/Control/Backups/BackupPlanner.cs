@@ -1,3 +1,5 @@
+using Orchestrator.Control.Backups.RestoreTests;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides the state transitions of backups and restores that need no restic command: leaving the queue,
@@ -21,9 +23,12 @@ public static class BackupPlanner
     public static bool MayAttempt(BackupRun run) => run.Attempts < (run.Phase == BackupPhase.Importing ? 1 : 4);
 
     /// <summary>False while a restore needs the repository, because pruning would move the data that it reads. A
-    /// restore takes no restic lock, so that it works on read-only storage.</summary>
-    public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
-        other => other.IsRestore && RunQueue.SharesRepository(run, other) && NeedsRepository(other));
+    /// restore takes no restic lock, so that it works on read-only storage. A restore test yields to a manual backup,
+    /// and is repeated if it loses its data.</summary>
+    public static bool MayPrune(StateSnapshot state, BackupRun run) =>
+        (run.IsManual || !RestoreTestSchedule.IsReading(state, run.Settings.Repository))
+        && !state.All(StoredKinds.BackupRuns).Values.Any(
+            other => other.IsRestore && RunQueue.SharesRepository(run, other) && NeedsRepository(other));
 
     /// <summary>Advances one group. Restores go first, then volume backups, then cluster state backups.</summary>
     /// <param name="hasWorker">whether a worker is still running restic for the run with this ID</param>

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Backups.RestoreTests;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The state of one volume's backups, derived from its policy and its runs.</summary>
@@ -5,4 +7,4 @@ namespace Orchestrator.Control.Backups;
 /// <param name="Failures">the number of failed backups since the last successful one</param>
 public sealed record BackupStatus(
     string Volume, DateTimeOffset? LastBackup, DateTimeOffset? NextBackup, bool Overdue, int Failures, string? Error,
-    string? Warning);
+    string? Warning, RestoreStatus Restore);

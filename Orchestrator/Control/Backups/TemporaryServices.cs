@@ -75,7 +75,7 @@ internal static class TemporaryServices
 
     /// <summary>Detects configuration mounts, on which Compose files often omit <c>:ro</c>. They are mounted read-only,
     /// so a wrong guess can only make the temporary service fail to start.</summary>
-    private static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
+    internal static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
         && (Path.HasExtension(mount.Target)
             || mount.Target.Split('/') is ["", "etc" or "docker-entrypoint-initdb.d", ..]);
 }

@@ -8,6 +8,8 @@ public static class OlderAgents
     /// <summary>An older agent would mount the full socket, and the task would keep it after the upgrade.</summary>
     public static bool HasInspectSockets(this Node node) => !UpgradeGate.IsOlder(node.Description.DaemonVersion);
 
+    public static bool RunsTestServers(this Node node) => !UpgradeGate.IsOlder(node.Description.DaemonVersion);
+
     /// <summary>The upgrade of a node also closes the metadata service for its running tasks.</summary>
     public static bool FiltersMetadata(this Node node) => !UpgradeGate.IsOlder(node.Description.DaemonVersion);
 

@@ -21,6 +21,9 @@ public static class LabelNames
     public const string CreateSources = "swarmnet.create-sources";
 
     // Cluster labels.
+    /// <summary>Marks the temporary container of a restore test.</summary>
+    public const string RestoreTest = "swarmnet.restore-test";
+
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";
     public const string OpenPorts = "swarmnet.open-ports";

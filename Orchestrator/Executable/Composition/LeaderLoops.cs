@@ -167,6 +167,7 @@ internal sealed class LeaderLoops
             backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("repository keys", new RepositoryKeyLoop(
             backups, logs.For("Leader.Backups.RepositoryKeyLoop")).RunAsync);
+        loops.Start("restore tests", new RestoreTestLoop(backups, logs.For("Leader.Backups.RestoreTestLoop")).RunAsync);
         loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, time, _context.Ids)
         {
             Logger = logs.For("Leader.Volumes.VolumeMoveLoop"),

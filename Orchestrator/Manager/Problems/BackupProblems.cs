@@ -75,6 +75,8 @@ internal static class BackupProblems
         foreach (var policy in catalog.Policies)
             foreach (var status in catalog.StatusOf(policy, now))
             {
+                if (status.Restore.Error is not null)
+                    yield return OfRestoreTest(policy, status);
                 if (FindingOf(policy, status) is not { } finding)
                     continue;
                 var subject = policy.IsCluster ? "cluster" : Namespaces.Qualify(policy.Namespace, status.Volume);
@@ -85,6 +87,22 @@ internal static class BackupProblems
                     LostNode = policy.IsCluster ? null : LostNodeOf(state, policy.Namespace, status.Volume),
                 };
             }
+    }
+
+    private static Problem OfRestoreTest(BackupPolicy policy, BackupStatus status)
+    {
+        var (ns, volume) = (policy.Namespace, status.Volume);
+        var finding = new Finding(Severity.Error, Check,
+            $"the dump of {BackupCatalog.Describe(ns, volume)} cannot be restored: {status.Restore.Error}",
+            status.Restore.WorkedAt is { } time
+                ? FormattableString.Invariant($"a restore last worked at {time.UtcDateTime:u}")
+                : "no restore of this volume is known to have worked",
+            "fix the cause in the database or its service, and run swarmnet volume backup "
+            + $"{BackupCatalog.Arguments(ns, volume)}, which repeats the test");
+        return new Problem(ProblemKind.Backup, $"restore-test/{Namespaces.Qualify(ns, volume)}", finding)
+        {
+            Namespace = ns, MayBeTransient = false, Volume = volume,
+        };
     }
 
     private static NodeId? LostNodeOf(StateSnapshot state, string ns, string volume) =>

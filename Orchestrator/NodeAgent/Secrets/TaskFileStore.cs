@@ -25,7 +25,7 @@ internal sealed class TaskFileStore(string root)
     /// <summary>Separates the task's id from the name of an init container or sidecar.</summary>
     private const char NameSeparator = '+';
 
-    private readonly Lock _lock = new();
+    private Lock _lock = new();
     private ImmutableDictionary<FileId, SecretOrConfigContent> _received =
         ImmutableDictionary<FileId, SecretOrConfigContent>.Empty;
 
@@ -37,6 +37,10 @@ internal sealed class TaskFileStore(string root)
     public bool IsAvailable => root.Length > 0;
 
     public ImmutableArray<FileId> ReceivedIds => [.. Volatile.Read(ref _received).Keys];
+
+    /// <summary>A store with the same folder and only these contents, which this store does not get.</summary>
+    public TaskFileStore With(IEnumerable<SecretOrConfigContent> contents) =>
+        new(root) { _lock = _lock, _received = contents.ToImmutableDictionary(content => content.Id) };
 
     public void Apply(SecretOrConfigSet set)
     {

@@ -1,5 +1,6 @@
 using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Backups;
+using Orchestrator.NodeAgent.Backups.RestoreTests;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
 using Orchestrator.NodeAgent.Logs;
@@ -34,6 +35,8 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         ResticStreamRequest { Operation: ResticOperation.BackUpStopped, Volume: { } volume } restic => (stream, ct) =>
             runners.VolumeReads.RunAsync(volume.EngineName, stop => _restic.ServeAsync(restic, stream, stop), ct),
         ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
+        TestServerStreamRequest test when agent.Runtime is DockerRuntime { Images: { } store } =>
+            new TestServerSession(agent, test, new SpareResources(agent.Options, () => store.Directories)).RunAsync,
         VolumeTransferStreamRequest transfer => _transfers.For(transfer),
         AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>
         {

@@ -41,7 +41,7 @@ internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners
     {
         try
         {
-            await (_containers.FindId(task, name) is { } container
+            await ((_containers.FindId(task, name) ?? agent.TestServer.ContainerOf(task)) is { } container
                 ? serve(container, client, ct)
                 : throw new RuntimeException(
                     RuntimeFailure.NotFound, $"{(name.Length > 0 ? $"container {name}" : "the task")} is not running"));

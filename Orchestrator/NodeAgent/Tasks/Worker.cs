@@ -69,7 +69,8 @@ internal sealed partial class Worker(
             MarkDeleted(task);
         if (!set.Complete)
             return;
-        agent.Files.RemoveAllExcept(runners.All().Select(runner => runner.TaskId));
+        var known = runners.All().Select(runner => runner.TaskId);
+        agent.Files.RemoveAllExcept(agent.TestServer.Task is { } test ? known.Append(test) : known);
         Volatile.Write(ref _hasAllAssignments, true);
         _resync.Set();
     }
@@ -133,6 +134,8 @@ internal sealed partial class Worker(
         Volatile.Write(ref _hasAllAssignments, true);
         foreach (var runner in runners.All())
             MarkDeleted(runner.TaskId);
+        if (agent.TestServer.Task is { } test)
+            agent.TestServer.Release(test);
         try
         {
             while (await lister.ListAsync(ct) is { Count: > 0 } remaining)
@@ -282,7 +285,8 @@ internal sealed partial class Worker(
         _duplicates.Update(duplicates.DrainToImmutable());
         if (!Volatile.Read(ref _hasAllAssignments))
             return;
-        foreach (var container in listed.Where(container => runners.Find(container.TaskId) is null))
+        foreach (var container in listed.Where(
+            container => runners.Find(container.TaskId) is null && container.TaskId != agent.TestServer.Task))
         {
             LogLeftover(container.ContainerId, container.TaskId.Value);
             runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.NameInPod.Length > 0));

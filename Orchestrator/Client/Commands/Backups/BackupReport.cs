@@ -18,6 +18,21 @@ internal static class BackupReport
         return status.Error is null ? age : age + " (last attempt failed)";
     }
 
+    /// <summary>When a restore last worked, and why that may no longer hold.</summary>
+    /// <param name="status">null without a policy</param>
+    public static string RestoreSummary(BackupStatusDto? status, DateTimeOffset now)
+    {
+        var caveat = status switch
+        {
+            { RestoreError: { } error } => $"test failed: {error}",
+            { NotProven: { } reason } => $"not proven: {reason}",
+            _ => null,
+        };
+        if (status?.LastRestore is not { } last)
+            return caveat ?? "";
+        return Ages.Ago(last, now) + (caveat is null ? "" : $"; {caveat}");
+    }
+
     public static string ShortId(string? snapshot) => snapshot is null ? "" : snapshot[..Math.Min(8, snapshot.Length)];
 
     public static void Write(Invocation cli, BackupPolicyDto? policy, IReadOnlyList<BackupRunDto> runs, string volume)
@@ -82,7 +97,10 @@ internal static class BackupReport
         if (policy.LastCheck is { } check)
             text.Line("Last check", $"{Ages.Ago(check.Time, now)}: {check.Error ?? "intact"}");
         foreach (var status in policy.Status ?? [])
+        {
             text.Line("Last backup",
                 Summary(status, now) + (status.Volume == policy.Volume ? "" : $": {status.Volume}"));
+            text.Line("Last restore", RestoreSummary(status, now));
+        }
     }
 }

@@ -31,15 +31,16 @@ internal static class VolumeListing
         var volumes = (await cli.Api.ListVolumesAsync(cli.Text("--node"), ct))
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
         var hasBackups = volumes.Exists(volume => volume.Backup is not null);
+        var hasRestores = volumes.Exists(volume => BackupReport.RestoreSummary(volume.Backup, cli.Now).Length > 0);
         if (cli.IsOn("--quiet"))
             volumes.ForEach(volume => cli.Out.WriteLine(volume.Name));
         else
-            new ListView<Row>(Columns(cli.Now, hasBackups)).Write(
+            new ListView<Row>(Columns(cli.Now, hasBackups, hasRestores)).Write(
                 cli.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
                 cli.Text("--format"));
     }
 
-    private static Column<Row>[] Columns(DateTimeOffset now, bool hasBackups) =>
+    private static Column<Row>[] Columns(DateTimeOffset now, bool hasBackups, bool hasRestores) =>
     [
         new("Name", "NAME", row => row.Volume.Name),
         new("Node", "NODE", row => row.Copy.Node),
@@ -50,6 +51,11 @@ internal static class VolumeListing
         new("LastBackup", "LAST BACKUP",
             row => row.Copy == row.Volume.Copies[0] ? BackupReport.Summary(row.Volume.Backup, now) : "",
             IsShown: hasBackups),
+        new("LastRestore", "LAST RESTORE",
+            row => row.Copy == row.Volume.Copies[0]
+                ? TextFormat.Truncate(BackupReport.RestoreSummary(row.Volume.Backup, now), length: 100)
+                : "",
+            IsShown: hasRestores),
         new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now), IsShown: false),
     ];
 
@@ -59,6 +65,7 @@ internal static class VolumeListing
         text.Line("Name", volume.Name);
         text.Line("Move", volume.Move is { } move ? MoveWatcher.StateOf(move) : null);
         text.Line("Last backup", BackupReport.Summary(volume.Backup, cli.Now));
+        text.Line("Last restore", BackupReport.RestoreSummary(volume.Backup, cli.Now));
         foreach (var copy in volume.Copies)
         {
             text.Line("Node", $"{copy.Node} ({copy.NodeState})");

@@ -42,9 +42,10 @@ internal sealed class BackupSection(
                 CaCertificates = Text(CertificatesKey) is { } source ? certificatesOf(source) : null,
             },
             Dump = preset?.Name,
-            // Commands and Members are always sent, because a manager keeps the stored value of an omitted one.
+            // The next four are always sent, because a manager keeps the stored value of an omitted one.
             Command = command,
             RestoreCommand = restoreCommand,
+            RestoreTest = Text("restore-test") is null || section.Flag("restore-test") != false,
             Members = Text("members") ?? "all",
             Consistency = Text("consistency") ?? (command.Count > 0 ? "command" : "stop"),
             MaxDowntime = Text("max-downtime") is null ? null : section.Duration("max-downtime"),

@@ -43,6 +43,8 @@ public sealed record BackupPolicy : StoreObject, INamespaced
     /// <summary>The last <c>restic check</c> of each repository whose newest backup then used this policy.</summary>
     [Key(12)] public ImmutableArray<RepositoryCheck> Checks { get; init; } = [];
 
+    [Key(16)] public ImmutableArray<RestoreTest> RestoreTests { get; init; } = [];
+
     public bool IsCluster => Volume.Length == 0;
 
     public override string Key => KeyOf(Namespace, Volume);
@@ -87,6 +89,9 @@ public sealed record BackupSettings
     /// <summary>The name of a dump preset; empty for a user's own commands. A run has the preset's present commands. A
     /// policy has those with which it was set, which only show that it takes dumps.</summary>
     [Key(8)] public string Preset { get; init; } = "";
+
+    /// <summary>The dumps of the preset get no <see cref="RestoreTest"/>.</summary>
+    [Key(9)] public bool SkipsRestoreTest { get; init; }
 }
 
 [MessagePackObject]

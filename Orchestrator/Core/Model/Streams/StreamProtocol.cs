@@ -58,6 +58,7 @@ public enum DialBackOutcome
 [Union(13, typeof(DataPathStreamRequest))]
 [Union(14, typeof(PathStreamRequest))]
 [Union(15, typeof(UploadStreamRequest))]
+[Union(16, typeof(TestServerStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

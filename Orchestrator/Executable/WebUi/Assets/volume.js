@@ -7,7 +7,7 @@ import { Growth, badge, facts, table } from './controls.js';
 import { link } from './route.js';
 import { can, lacks, now, read } from './server.js';
 import { h } from './view.js';
-import { Interval, copyTable, lastBackup, nextBackup } from './volumes.js';
+import { Interval, copyTable, lastBackup, lastRestore, nextBackup } from './volumes.js';
 import { ago, bytes, capital, fullMoment } from './words.js';
 
 /**
@@ -89,6 +89,7 @@ export function volumeView([name]) {
                 ['Repository', h('code', null, settings.Repository.Location)],
                 ['Method', Methods[settings.Consistency] + (settings.Dump ? ` (${settings.Dump})` : '')],
                 ['Last backup', lastBackup(current.Backup)],
+                ['Last restore', lastRestore(current.Backup)],
                 ['Next backup', nextBackup(current.Backup)],
                 ['Last verification', lastCheck(settings)],
                 ['In progress', active && `${active.Operation}: ${active.Waiting ?? active.Phase}`],

@@ -10,7 +10,7 @@ import { ago, byName, bytes, capital, count, fullMoment, lasting } from './words
 
 /**
  * @typedef {{LastBackup?: string, NextBackup?: string, Overdue?: boolean, Failures?: number, Error?: string,
- *     Warning?: string}} Backup
+ *     Warning?: string, LastRestore?: string, RestoreError?: string, NotProven?: string}} Backup
  * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State', string>
  *     & {UsedBy?: string[], Operation?: string, Warning?: string, Advice?: string}} Copy
  * @typedef {{To: string, Phase: string, Message?: string, Bytes?: number, TotalBytes?: number}} Move
@@ -75,9 +75,17 @@ export function lastBackup(backup) {
         backup.LastBackup ? ago(backup.LastBackup) : 'never',
         backup.Overdue && [' ', badge('overdue', 'bad')],
         backup.Error && [' ', badge(count(backup.Failures ?? 1, 'failure'), 'bad')],
+        backup.RestoreError && [' ', badge('cannot be restored', 'bad')],
         note(backup.Error ?? backup.Warning),
     ];
 }
+
+/** @param {Backup} backup */
+export const lastRestore = ({ LastRestore: last, RestoreError: error, NotProven: reason }) => [
+    last ? ago(last) : 'never',
+    error ? [' ', badge('test failed', 'bad')] : reason && [' ', badge('not proven')],
+    note(error ?? reason),
+];
 
 /** @param {Backup} backup */
 export const nextBackup = ({ NextBackup: next }) =>

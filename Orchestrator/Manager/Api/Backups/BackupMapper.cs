@@ -16,6 +16,9 @@ internal static class BackupMapper
         Failures = status.Failures,
         Error = status.Error,
         Warning = status.Warning,
+        LastRestore = status.Restore.WorkedAt,
+        RestoreError = status.Restore.Error,
+        NotProven = status.Restore.NotProven,
     };
 
     public static BackupPolicyDto ToDto(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now) =>
@@ -49,6 +52,7 @@ internal static class BackupMapper
             },
             Consistency = isCluster ? null : Wire.Name(settings.Consistency),
             Dump = settings.PresetName(),
+            RestoreTest = settings.SkipsRestoreTest ? false : null,
             Command = settings.Command.IsEmpty ? null : settings.Command,
             RestoreCommand = settings.Command.IsEmpty ? null : settings.RestoreCommand,
             Schedule = Wire.OrNull(policy.Schedule),

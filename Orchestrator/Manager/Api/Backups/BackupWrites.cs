@@ -84,8 +84,10 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var old = StoredPolicy;
         dto = RequestedPreset.Resolve(dto, old?.Settings);
         var completed = WithStoredCommandDefaults(dto);
-        var settings = BackupRequests.Settings(completed, name)
-            with { Preset = state.AllowsNewFields() ? completed.Dump ?? "" : "" };
+        var settings = BackupRequests.Settings(completed, name) with
+        {
+            Preset = state.AllowsNewFields() ? completed.Dump ?? "" : "", SkipsRestoreTest = SkipsTest(dto),
+        };
         var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
@@ -105,13 +107,21 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         };
     }
 
+    private bool SkipsTest(BackupPolicyDto dto) => dto.RestoreTest switch
+    {
+        null => StoredPolicy?.Settings.SkipsRestoreTest ?? false,
+        false when !state.AllowsNewFields() =>
+            throw ApiException.Conflict("turning the restore test off needs an upgrade of all managers"),
+        { } isOn => !isOn,
+    };
+
     private BackupPolicy WithHistoryOf(BackupPolicy old, BackupPolicy next)
     {
         if ((old.Schedule, old.TimeZone) == (next.Schedule, next.TimeZone)) // like a CronJob's lastScheduleTime
             next = next with { ScheduleSetAt = old.ScheduleSetAt, ScheduledUntil = old.ScheduledUntil };
         return next with
         {
-            Meta = old.Meta.Touched(_now), Overdue = old.Overdue, Checks = old.Checks,
+            Meta = old.Meta.Touched(_now), Overdue = old.Overdue, Checks = old.Checks, RestoreTests = old.RestoreTests,
             IsAdopted = old.IsAdopted || old.Stack != next.Stack, // it existed before a stack declared it
         };
     }

@@ -18,6 +18,9 @@ internal sealed class DumpCommand(
     private string _errors = "";
     private long _exported;
 
+    /// <summary>Null until the command has exited.</summary>
+    public int? ExitCode { get; private set; }
+
     private string ErrorOutput => RedactedErrors() is { Length: > 0 } errors
         ? BackupWorker.Sanitize($"the command's standard error ends with: {errors}")
         : "";
@@ -94,6 +97,7 @@ internal sealed class DumpCommand(
                     _errors = _errors[Math.Max(0, _errors.Length - MaxErrorLength)..];
                     break;
                 case { Kind: TaskFrameKind.Exit } frame:
+                    ExitCode = frame.Number;
                     return frame.Number == 0 ? bytes : throw StorageException.Conflict(
                         $"the command exited with code {frame.Number}: {RedactedErrors()}".TrimEnd(':', ' '));
             }

@@ -38,6 +38,6 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         return frames.ToImmutable();
     }
 
-    private static SecretOrConfigContent ContentOf(SecretOrConfig file) =>
+    public static SecretOrConfigContent ContentOf(SecretOrConfig file) =>
         new() { Id = file.Id, Data = file.Data, IsTemplate = file.IsTemplate, Driver = file.Driver?.Name ?? "" };
 }

@@ -128,7 +128,9 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     {
         var users = await client.QueryContainersAsync(
             new() { Filters = Filters.Of(("volume", [volume.EngineName])) }, ct);
-        return users.Select(ObservationReader.NameOf).FirstOrDefault();
+        // A restore test mounts volumes read-only, and must not fail a backup or a move.
+        return users.Where(user => ContainerLabels.Find(user.Labels, LabelNames.RestoreTest) is null)
+            .Select(ObservationReader.NameOf).FirstOrDefault();
     }
 
     public async Task RemoveAsync(

@@ -58,6 +58,7 @@ internal static partial class FieldChanges
             ("schedule", policy.Schedule), ("time-zone", policy.TimeZone), ("consistency", policy.Consistency),
             ("dump", preset), ("command", preset is null ? CommandText(policy.Command) : null),
             ("restore-command", preset is null ? CommandText(policy.RestoreCommand) : null),
+            ("restore-test", policy.RestoreTest == false ? "false" : null),
             ("members", policy.Members), ("max-downtime", downtime),
             ("keep-last", Count(policy.KeepLast)), ("keep-hourly", Count(policy.KeepHourly)),
             ("keep-daily", Count(policy.KeepDaily)), ("keep-weekly", Count(policy.KeepWeekly)),

@@ -1,0 +1,153 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Backups.RestoreTests;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <summary>Loads a dump into the empty server of a restore test, with the commands of a real restore.</summary>
+/// <remarks>A failed load counts against the dump only if the server works in isolation. The preset's dump command
+/// shows that, because it is known to work on the live server.</remarks>
+internal sealed class TestLoad(BackupContext context, StateSnapshot state, TestedDump dump, TestServerLink server)
+{
+    /// <summary>A preset's restore command exits with this code (EX_TEMPFAIL) if the server needs its peers.</summary>
+    private const int NeedsPeersCode = 75;
+
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
+
+    /// <summary>Limits one probe, and all probes of a server that listens. Some servers respond only after the restore
+    /// command has set them up, such as a new replica set.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time in which the node reports an end of the server that has made a command fail.</summary>
+    private static readonly TimeSpan ReportDelay = TestServerStreamRequest.PollInterval * 4;
+
+    private readonly DumpPreset _preset = DumpPreset.Find(dump.Policy.Settings.PresetName()!)!;
+    private bool _hasResponded;
+    private string _probeError = "";
+
+    /// <summary>The source's task, with the ID and the node of the server.</summary>
+    public required ServiceTask Target { get; init; }
+
+    public required NodeId ResticNode { get; init; }
+
+    /// <exception cref="NodeStreamException">a node is unavailable</exception>
+    /// <exception cref="IOException">a connection was lost</exception>
+    public async Task<TestResult> RunAsync(CancellationToken ct)
+    {
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, server.Ended);
+        using var deadline = new Deadline(BackupPlanner.PhaseTimeout, context.Time, lifetime.Token);
+        var error = "";
+        try
+        {
+            if (!await AwaitServerAsync(deadline.Token))
+                return NotStarted(server.Report.Message.Length > 0 ? server.Report.Message : _probeError);
+            var command = CommandOf(_preset.RestoreCommand);
+            try
+            {
+                return await LoadAsync(command, deadline.Token);
+            }
+            catch (StorageException e)
+            {
+                error = e.Message;
+            }
+            await Task.Delay(ReportDelay, context.Time, deadline.Token);
+            if (command.ExitCode == NeedsPeersCode)
+                return new(TestOutcome.NotProven, error);
+            return _hasResponded || await ProbeAsync(deadline.Token) ? Failed(error) : NotStarted(error);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            var end = server.Report;
+            return end.State switch
+            {
+                TestServerState.Interrupted => new(TestOutcome.Postponed, end.Message),
+                TestServerState.Exited when _hasResponded => Failed($"{end.Message}; {error}".TrimEnd(';', ' ')),
+                TestServerState.Exited => NotStarted(end.Message),
+                _ => new(TestOutcome.NotProven, $"the load took over {BackupPlanner.PhaseTimeout.TotalHours:0} h"),
+            };
+        }
+    }
+
+    private static TestResult NotStarted(string cause) =>
+        new(TestOutcome.NotProven, $"the server does not start in isolation: {cause}".TrimEnd(':', ' '));
+
+    private TestResult Failed(string error) =>
+        new(TestOutcome.Failed, $"snapshot {dump.Backup.Snapshot[..8]}: {error}");
+
+    /// <returns>whether a load is worth trying</returns>
+    private async Task<bool> AwaitServerAsync(CancellationToken ct)
+    {
+        var start = context.Time.GetTimestamp();
+        while (server.Report.State is not (TestServerState.Listening or TestServerState.Idle))
+        {
+            if (context.Time.GetElapsedTime(start) > StartTimeout)
+                return false;
+            await Task.Delay(TestServerStreamRequest.PollInterval / 4, context.Time, ct);
+        }
+        start = context.Time.GetTimestamp();
+        while (!(_hasResponded = await ProbeAsync(ct)) && server.Report.State != TestServerState.Idle
+            && context.Time.GetElapsedTime(start) < ProbeTimeout)
+            await Task.Delay(TestServerStreamRequest.PollInterval, context.Time, ct);
+        return _hasResponded || server.Report.State != TestServerState.Idle;
+    }
+
+    /// <returns>whether the dump command succeeds, or is still writing when its time is over</returns>
+    private async Task<bool> ProbeAsync(CancellationToken ct)
+    {
+        using var deadline = new Deadline(ProbeTimeout, context.Time, ct);
+        var hasOutput = false;
+        try
+        {
+            await CommandOf(_preset.Command).ExportAsync((_, _) => Task.FromResult(hasOutput = true), deadline.Token);
+            return true;
+        }
+        catch (StorageException e)
+        {
+            _probeError = e.Message;
+            return false;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return hasOutput;
+        }
+    }
+
+    /// <exception cref="StorageException">the restore command has failed</exception>
+    private async Task<TestResult> LoadAsync(DumpCommand command, CancellationToken ct)
+    {
+        var loaded = await command.ImportAsync(
+            (sink, token) => ReadAsync(ResticOperation.RestoreStream, sink, token), ct);
+        if (loaded.Error.Length == 0)
+            return new(TestOutcome.Proven);
+        // Only a snapshot that the repository lists, and that is unreadable again, is damaged.
+        var listed = await ReadAsync(ResticOperation.List, output: null, ct);
+        return !listed.Snapshots.IsEmpty
+            && await ReadAsync(ResticOperation.RestoreStream, output: null, ct) is { Error.Length: > 0 } again
+                ? Failed(again.Error)
+                : new(TestOutcome.Postponed, $"cannot read the dump: {loaded.Error}");
+    }
+
+    private async Task<ResticResult> ReadAsync(
+        ResticOperation operation, ResticExchange.Sink? output, CancellationToken ct)
+    {
+        var (policy, backup) = (dump.Policy, dump.Backup);
+        try
+        {
+            var request = new ResticStreamRequest
+            {
+                Operation = operation, Snapshot = backup.Snapshot, FileName = SnapshotNames.FileOf(backup),
+                Host = SnapshotNames.HostOf(backup.Namespace, backup.Volume), StallLimit = StepPlan.StallTimeout,
+            };
+            var send = new ResticExchange(context.Streams, context.Time).Sender(ResticNode);
+            var transfer = new ResticExchange(context.Streams, context.Time) { Output = output }.Sender(ResticNode);
+            return await new RepositoryClient(context.Store.Current, policy.Namespace, ResticNode, send)
+                .RunAsync(policy.Settings.Repository, request, transfer, ct);
+        }
+        catch (StorageException e) // a secret of the repository, not the restore command
+        {
+            return new() { Error = e.Message };
+        }
+    }
+
+    private DumpCommand CommandOf(ImmutableArray<string> command) => new(context.Streams, state, Target, command);
+}
