@@ -84,6 +84,9 @@ internal sealed class DeadHostTests : ManualTests
         await RunAsync(BlocksOf("The only manager")[0]);
         await AwaitAsync("swarmnet node ls", "Down");
         await RunAsync(BlocksOf("The only manager")[1]);
+        Assert.That((await TryAsync("swarmnet doctor")).Output, Does.Contain("scheduled jobs and backups are held"));
+        await RunAsync(BlocksOf("The only manager")[2]);
+        Assert.That((await TryAsync("swarmnet doctor")).Output, Does.Not.Contain("are held"));
         Assert.That(await RunAsync($"swarmnet exec db {Query}"), Is.EqualTo("100"));
     }
 

@@ -139,11 +139,26 @@ internal sealed class SafeRestoreTests
     }
 
     [Test]
-    public void A_restore_in_place_ends_if_the_repository_refuses_the_present_data()
+    public void A_restore_in_place_stops_if_its_safety_dump_fails_and_reports_no_partial_data()
     {
         _rig.Fails = request => request.Operation == ResticOperation.BackUpStream;
-        Assert.That(_rig.Restore("data").Error, Does.Contain("could not be saved first"));
-        Assert.That(_rig.Data, Is.EqualTo("today's rows"));
+
+        var run = _rig.Restore("data");
+
+        Assert.That(run.Error, Does.Contain("could not be saved first").And.Contain("add --force"));
+        Assert.That((_rig.Data, run.Warning, _rig.Active.Single().Lock), Is.EqualTo(("today's rows", "", (VolumeLock?)null)));
+        Assert.That(Problems, Is.Empty);
+    }
+
+    [Test]
+    public void A_forced_restore_tries_the_safety_dump_and_continues_without_it([Values] bool fails)
+    {
+        _rig.Fails = request => fails && request.Operation == ResticOperation.BackUpStream;
+
+        var run = _rig.Restore("data", one => one with { IsForced = true });
+
+        Assert.That((run.Phase, _rig.Data), Is.EqualTo((BackupPhase.Succeeded, "yesterday")));
+        Assert.That(fails ? run.Warning : run.Note, Does.Contain(fails ? "could not be saved first" : "to undo the restore"));
     }
 
     [Test]

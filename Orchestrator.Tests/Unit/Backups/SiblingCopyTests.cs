@@ -1,6 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -91,47 +92,81 @@ internal sealed class SiblingCopyTests
     }
 
     [Test]
-    public void A_failed_load_beside_an_uncopied_mount_keeps_the_copy_that_matches_it()
+    public void A_failed_load_beside_an_uncopied_mount_stays_on_the_copy_that_matches_it([Values] Obstacle obstacle)
     {
-        Begin(Obstacle.OtherService);
+        Begin(obstacle);
         FailLoads();
 
         var run = Load();
-        Assert.That(_rig.Data, Is.EqualTo("today partial"));
+        Assert.That((run.Phase, _rig.CopiesOf("data")), Is.EqualTo((BackupPhase.Failed, "partial today")));
+        Assert.That(IsServing);
+        Assert.That(Locked, Is.Empty);
         Assert.That(run.Note, Does.StartWith("to undo the restore, restore snapshot"));
+        Assert.That(BackupProblems.Of(_rig.State, _rig.Cluster.Plane.Now).Single().IsCritical);
 
-        RunResetCommandsOf(run.Warning);
-        Assert.That(_rig.Data, Is.EqualTo("partial partial"));
+        RunResetCommandsOf(run.Warning.Split("; ")[0]);
+        Assert.That(_rig.Data, Does.StartWith("today"));
     }
 
-    [TestCase("/wal", "POSTGRES_INITDB_WALDIR=/wal/16", "", RunKind.DumpInPlace)]
-    [TestCase("/wal", "POSTGRES_INITDB_ARGS=--data-checksums --waldir /wal", "", RunKind.DumpInPlace)]
-    [TestCase("/wal", "A=1", "--innodb_log_group_home_dir=/wal/", RunKind.DumpInPlace)]
-    [TestCase("/da/pg_wal", "A=1", "", RunKind.DumpInPlace)]
-    [TestCase("/da/log", "A=1", "", RunKind.DumpIntoClone)]
-    [TestCase("/journal", "A=1", "", RunKind.DumpIntoClone)]
-    [TestCase("/wal", "POSTGRES_INITDB_WALDIR=/da/wal", "", RunKind.DumpIntoClone)]
-    public void A_database_whose_log_cannot_be_copied_never_returns_to_earlier_files(string target, string variable, string argument, RunKind kind)
+    [TestCase("/srv/wal", "/anything")]
+    [TestCase("/mnt", "/da/log")]
+    public void The_names_of_an_uncopied_mount_do_not_decide_whether_it_may_have_the_log(string source, string target)
     {
         Begin("wal");
-        Configure(variable, argument, new Mount { Type = MountType.Bind, Source = "/srv/wal", Target = target });
+        Bind(source, target);
         FailLoads();
-
-        var run = Load();
-
-        Assert.That((run.Kind, run.Phase), Is.EqualTo((kind, BackupPhase.Failed)));
-        Assert.That(_rig.Data.Split(' ')[0], Is.EqualTo(kind == RunKind.DumpInPlace ? "partial" : "today"));
-        Assert.That(run.Note, Does.StartWith("to undo the restore, restore snapshot"));
+        Load();
+        Assert.That(_rig.CopiesOf("data"), Is.EqualTo("partial today"));
     }
 
     [Test]
-    public void A_log_is_copied_unless_another_service_uses_its_volume([Values] bool isShared)
+    public void A_failure_before_a_task_has_started_on_the_copy_returns_to_the_earlier_files()
+    {
+        Begin(Obstacle.BindMount);
+        _rig.Fails = request => request.Operation == ResticOperation.CopyVolume;
+        Assert.That((Load().Phase, _rig.CopiesOf("data")), Is.EqualTo((BackupPhase.Failed, "today")));
+    }
+
+    [Test]
+    public void Configuration_is_read_only_during_the_load_so_that_a_failure_changes_nothing([Values] bool fails)
     {
         Begin("wal");
-        Configure("POSTGRES_INITDB_WALDIR=/wa", "", VolumeCluster.Named("wal"));
-        if (isShared)
-            _rig.Cluster.Create("shipper", VolumeCluster.Named("wal"));
-        Assert.That(_rig.PlanLoad().Kind, Is.EqualTo(isShared ? RunKind.DumpInPlace : RunKind.DumpIntoClone));
+        Bind("/srv/init.sql", "/docker-entrypoint-initdb.d/init.sql");
+        var wasReadOnly = false;
+        _rig.OnLoad = () => wasReadOnly = IsBindReadOnly();
+        _rig.Fails = request => fails && request.Operation == ResticOperation.RestoreStream;
+        var tasks = new HashSet<TaskId>();
+        _rig.Observe = () => tasks.UnionWith(_rig.Cluster.Plane.Running(_rig.Db).Select(task => task.Id));
+
+        var run = Load();
+
+        Assert.That((wasReadOnly, run.Warning), Is.EqualTo((true, "")));
+        Assert.That(_rig.CopiesOf("data"), Is.EqualTo(fails ? "today" : "yesterday today"));
+        Assert.That((IsServing, IsBindReadOnly()), Is.EqualTo((true, false)));
+        Assert.That(tasks, Does.Not.Contain(_rig.Cluster.Plane.Running(_rig.Db).Single().Id), "a container keeps its mounts");
+    }
+
+    [Test]
+    public void A_task_that_needs_to_write_to_what_looks_like_configuration_gets_that_access()
+    {
+        Begin("wal");
+        Bind("/srv/wal", "/wal.d");
+        FailLoads();
+        _rig.Cluster.Plane.Apply(Change.Create(_rig.PlanLoad()));
+        _rig.Observe = () =>
+        {
+            if (!_rig.Runs.Any(run => run is { Phase: BackupPhase.Starting, ReadOnlyPaths.IsEmpty: false }))
+                return;
+            _rig.Cluster.Run(rounds: 5);
+            _rig.Cluster.Report(_rig.Cluster.Plane.Running(_rig.Db).Single(), TaskState.Failed);
+        };
+        var wasReadOnly = true;
+        _rig.OnLoad += () => wasReadOnly = IsBindReadOnly();
+
+        var run = _rig.Finish(_rig.Runs.Single(one => one.IsRestore).Id);
+
+        Assert.That((wasReadOnly, _rig.CopiesOf("data")), Is.EqualTo((false, "partial today")), run.Waiting);
+        Assert.That(run.Warning, Does.Contain("has no copy of /srv/wal (the task has failed"));
     }
 
     [Test]
@@ -248,13 +283,15 @@ internal sealed class SiblingCopyTests
             _rig.Cluster.Create("shipper", VolumeCluster.Named("wal"), replicas: obstacle == Obstacle.OtherService ? 1 : 0);
     }
 
-    private void Configure(string variable, string argument, Mount other) => _rig.Cluster.Update(_rig.Db, spec => spec with
+    private void Bind(string source, string target)
     {
-        Template = spec.Template with
-        {
-            Container = spec.Template.Container with { Env = [variable], Args = [argument], Mounts = [VolumeCluster.Named("data"), other] },
-        },
-    });
+        _rig.Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        _rig.Cluster.Update(_rig.Db, spec => VolumeCluster.Mounting(
+            spec, VolumeCluster.Named("data"), new Mount { Type = MountType.Bind, Source = source, Target = target }));
+    }
+
+    private bool IsBindReadOnly() => _rig.Cluster.AssignmentOf(_rig.Cluster.Plane.Running(_rig.Db).Single())
+        .Template.Container.Mounts.Single(mount => mount.Type == MountType.Bind).ReadOnly;
 
     private BackupRun Load()
     {

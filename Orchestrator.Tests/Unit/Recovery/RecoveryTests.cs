@@ -81,7 +81,7 @@ public sealed class RecoveryTests
     public async Task A_restore_sends_the_request_and_the_file_and_reports_the_outcome()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /swarmnet/v1/restore",
-            """{"NodeID":"n7","TakenAt":"2026-11-20T10:00:00Z","Services":2,"FormerManagers":3}""");
+            """{"NodeID":"n7","TakenAt":"2026-11-20T10:00:00Z","Services":2,"FormerManagers":3,"SchedulesHeld":true}""");
         var outcome = await CliRun.RunAsync(environment => environment with
         {
             Variable = name => name == "SWARMNET_PASSPHRASE" ? "correct horse" : null,
@@ -92,7 +92,7 @@ public sealed class RecoveryTests
             """{"Passphrase":"correct horse","AdvertiseAddr":"10.0.0.1"}the file"""));
         Assert.That(outcome.Error, Does.Contain("(node n7) is now the only manager.")
             .And.Contain("Restored the cluster state of 2026-11-20 10:00:00 UTC, with 2 services.")
-            .And.Contain("3 former managers are workers now"));
+            .And.Contain("3 former managers are workers now").And.EndWith("swarmnet update --resume-schedules\n"));
     }
 
     [Test]

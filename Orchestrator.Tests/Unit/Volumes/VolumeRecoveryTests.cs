@@ -528,7 +528,7 @@ public sealed class VolumeRecoveryTests
         Assert.That(new InUse(State).Volumes.RejectionFor(State.Nodes["b"], newest.EngineName), Does.Contain("being restored"));
 
         draft = new VolumeChangeSet(State, _cluster.Plane.Now);
-        _ = DumpCutover.Undo(State, draft, [Current], keepsCopies: false, _cluster.Plane.Now);
+        _ = DumpCutover.Undo(State, draft, [Current], _cluster.Plane.Now);
         _cluster.Plane.Apply([.. draft.Changes]);
         Assert.That(Current.Key, Is.EqualTo(newest.Key));
     }

@@ -9,8 +9,6 @@ internal static class NameSearch
 {
     public const string Self = "self";
 
-    private const int MaxSuggestions = 3;
-
     public static Task<ServiceDto> ServiceAsync(Invocation cli, string name, CancellationToken ct) =>
         WithHintAsync(cli, ServiceClient.Kind, name, cli.Api.GetServiceAsync, ct);
 
@@ -50,7 +48,8 @@ internal static class NameSearch
             var names = await kind.ListNamesAsync(cli.Api, ct);
             throw new CliException(
                 e.ExitCode, $"there is no {kind.Name} \"{name}\"", e.Where,
-                StackHint(name, names) ?? Suggestions.DidYouMean(name, names) ?? $"List them: swarmnet {kind.Name} ls");
+                Suggestions.WithStackPrefix(name, names) ?? Suggestions.DidYouMean(name, names)
+                ?? $"List them: swarmnet {kind.Name} ls");
         }
     }
 
@@ -60,6 +59,8 @@ internal static class NameSearch
     {
         if (cli.ArgumentKind is not { } kind || error.ExitCode != ExitCode.NotFound || arguments.Count == 0)
             return error;
+        if (error.Where is ['-', ..]) // the missing name is the value of that flag
+            return error;
         // A name may continue with a slot, a path or a number: db.1, db:/tmp, web=3.
         var typed = arguments
             .Where((argument, index) => index == 0 || argument.Contains(':', StringComparison.Ordinal))
@@ -68,15 +69,9 @@ internal static class NameSearch
             return error;
         var names = known.ToHashSet(StringComparer.Ordinal);
         var hints = typed.Where(name => !names.Contains(name.Whole) && !names.Contains(name.Start))
-            .Select(name => StackHint(name.Whole, names) ?? StackHint(name.Start, names));
+            .Select(name => Suggestions.WithStackPrefix(name.Whole, names)
+                ?? Suggestions.WithStackPrefix(name.Start, names));
         return hints.OfType<string>().FirstOrDefault() is { } fix ? error.WithFix(fix) : error;
-    }
-
-    private static string? StackHint(string typed, IEnumerable<string> names)
-    {
-        var prefixed = names.Where(name => name.EndsWith($"_{typed}", StringComparison.Ordinal))
-            .Order(StringComparer.Ordinal).Take(MaxSuggestions).ToList();
-        return prefixed.Count == 0 ? null : $"Did you mean {string.Join(" or ", prefixed)}?";
     }
 
     public static Task WithHintAsync(

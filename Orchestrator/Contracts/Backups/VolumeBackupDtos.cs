@@ -197,8 +197,12 @@ public sealed record VolumeRestoreDto
     /// <summary>An ID or its prefix. Absent: the newest good snapshot.</summary>
     public string? Snapshot { get; set; }
 
-    /// <summary>The volume of which the snapshot was taken. If present, only one volume is restored.</summary>
+    /// <summary>The volume of which the snapshot was taken, as <c>VOLUME</c> or <c>NAMESPACE/VOLUME</c>. If present,
+    /// only one volume is restored.</summary>
     public string? From { get; set; }
+
+    /// <summary>Loads a dump even if the data that it overwrites cannot be dumped first.</summary>
+    public bool? Force { get; set; }
 
     /// <summary>Runs in the volume's task, and reads a dump from standard input.</summary>
     public IReadOnlyList<string>? Command { get; set; }

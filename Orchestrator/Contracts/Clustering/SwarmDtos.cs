@@ -24,6 +24,9 @@ public sealed record SwarmDto
     /// <summary>Not in Docker: the nodes that a CA rotation is waiting for; absent if there are none.</summary>
     public IReadOnlyList<string>? RootRotationPendingNodes { get; set; }
 
+    /// <summary>Not in Docker: true while a restored cluster holds its schedules; otherwise absent.</summary>
+    public bool? SchedulesHeld { get; set; }
+
     [JsonIgnore(Condition = Never)]
     public IReadOnlyList<string>? DefaultAddrPool { get; set; }
 

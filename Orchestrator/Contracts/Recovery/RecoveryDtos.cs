@@ -35,4 +35,7 @@ public sealed record RestoreResponseDto
 
     /// <summary>When the cluster that wrote the backup was itself restored; absent if it never was.</summary>
     public DateTimeOffset? ForkedAt { get; set; }
+
+    /// <summary>Scheduled jobs and backups wait for <c>POST /swarm/update?resumeSchedules=true</c>.</summary>
+    public bool SchedulesHeld { get; set; }
 }

@@ -33,6 +33,22 @@ public sealed class BackupCatalog(StateSnapshot state)
     public static string Arguments(string ns, string volume) =>
         volume.Length == 0 ? "--cluster" : ShellWords.Quote(volume) + Namespaces.Flag(ns);
 
+    /// <summary>The flag that selects the source of a restore in a suggested command.</summary>
+    public static string SourceFlag(BackupRun restore) =>
+        restore.RestoresOwnSnapshot ? "" : $"--from {ShellWords.Quote(restore.QualifiedSource)} ";
+
+    /// <returns>a suggestion to append, if the name lacks the stack's prefix of a known volume; else empty</returns>
+    public string NameHint(string ns, string volume)
+    {
+        var ofPolicies = Policies.Where(policy => policy.Namespace == ns).Select(policy => policy.Volume);
+        var ofMounts = state.In(ns).Services.Values.SelectMany(service => service.Spec.Template.AllMounts())
+            .Where(VolumeMounts.IsNamed).Select(mount => SlotTemplates.Normalize(mount.Source));
+        var ofCopies = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.DisplayName);
+        return CopiesMatching(state, ns, volume).Any()
+            ? ""
+            : Suggestions.StackPrefixSuffix(volume, ofPolicies.Concat(ofMounts).Concat(ofCopies));
+    }
+
     /// <summary>Each node's copy of the volume that tasks may use.</summary>
     public static Volume[] ActiveCopies(StateSnapshot state, string ns, string volume) =>
         [.. state.CopiesOf(EngineNames.Of(ns, volume)).Where(copy => copy.IsActive)];
@@ -94,11 +110,13 @@ public sealed class BackupCatalog(StateSnapshot state)
         var lastSuccess = lastSuccessIndex < 0 ? null : runs[lastSuccessIndex];
         var failures = runs[(lastSuccessIndex + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
         // A backup is due relative to the last success or, without one, the volume's creation. A later change of the
-        // schedule restarts that interval.
+        // schedule restarts that interval, as does the end of a hold.
         IEnumerable<DateTimeOffset> starts = lastSuccess is not null ? [lastSuccess.PhaseStartedAt]
             : ActiveCopies(state, policy.Namespace, volume).Select(copy => copy.Meta.CreatedAt);
-        var since = starts.Append(policy.ScheduleSetAt).Max();
+        var since = starts.Append(policy.ScheduleSetAt).Append(ScheduleHold.ResumedAt(state)).Max();
         _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var scheduleError);
+        if (ScheduleHold.IsActive(state)) // the hold is one problem, instead of one for each volume
+            schedule = null;
         var isLate = schedule?.NextAfter(since) + Grace < now;
         // A backup in progress is not overdue, unless it is a retry after a failure.
         var isOnFirstAttempt =

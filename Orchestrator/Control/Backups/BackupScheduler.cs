@@ -28,7 +28,7 @@ public static class BackupScheduler
     public static IEnumerable<ImmutableArray<Change>> Decide(StateSnapshot state, DateTimeOffset now, Func<string> ids)
     {
         var catalog = new BackupCatalog(state);
-        return catalog.Policies.Select(policy => Schedule(catalog, policy, now, ids))
+        return catalog.Policies.Select(policy => Schedule(state, catalog, policy, now, ids))
             .Append([.. catalog.Runs.SelectMany(runs => ExpiredRuns(state, catalog, [.. runs], now))
                 .Select(Change.Delete)])
             .Where(changes => !changes.IsEmpty);
@@ -37,13 +37,15 @@ public static class BackupScheduler
     /// <summary>
     /// Runs after the cluster state is restored. Drops unfinished runs, because repeating a volume restore would
     /// discard newer data. Skips missed backups, because the outdated data would become the newest snapshot.
+    /// Begins the <see cref="ScheduleHold"/>.
     /// </summary>
     /// <param name="identity">random; distinguishes this cluster's snapshots from the original cluster's</param>
     public static IEnumerable<Change> AfterClusterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>
     [
         Change.Update(state.Cluster! with
         {
-            Restores = state.Cluster.Restores.Add(new() { Id = BackupOwners.RestorePrefix + identity, At = now }),
+            Restores = state.Cluster.Restores.Add(
+                new() { Id = BackupOwners.RestorePrefix + identity, At = now, HoldsSchedules = true }),
             HadPlainOverlay = PlainOverlay.IsInUse(state), // a transaction changes the cluster's record only once
         }),
         .. state.All(StoredKinds.BackupRuns).Values.SelectMany(run => TemporaryServices.Remove(state, run)),
@@ -52,15 +54,15 @@ public static class BackupScheduler
             policy => Change.Update(policy with { ScheduledUntil = now })),
     ];
 
-    /// <summary>Queues a policy's due backups. Missed times, as without a leader, cause only one backup.</summary>
+    /// <summary>Queues a policy's due backups. Missed or held times cause only one backup.</summary>
     private static ImmutableArray<Change> Schedule(
-        BackupCatalog catalog, BackupPolicy policy, DateTimeOffset now, Func<string> ids)
+        StateSnapshot state, BackupCatalog catalog, BackupPolicy policy, DateTimeOffset now, Func<string> ids)
     {
         ImmutableArray<string> overdue =
             [.. catalog.StatusOf(policy, now).Where(status => status.Overdue).Select(status => status.Volume)];
         if (JobSchedule.WasClockCorrected(policy.ScheduledUntil, now))
             return [Change.Update(policy with { ScheduledUntil = now })];
-        var isDue = DueAt(policy) <= now;
+        var isDue = DueAt(policy) <= now && !ScheduleHold.IsActive(state);
         if (!isDue)
             return overdue.SequenceEqual(policy.Overdue) ? [] : [Change.Update(policy with { Overdue = overdue })];
         return

@@ -22,13 +22,15 @@ internal static partial class BorrowedCommands
     public static void RequireNoAddressOfSource(StateSnapshot state, BackupRun run, ImmutableArray<string> command)
     {
         var ofTarget = NamesOf(state, run.Namespace, run.Volume);
-        var ofSource = NamesOf(state, run.Namespace, run.Source);
+        var ofSource = NamesOf(state, run.SourceNamespace, run.Source);
         var hosts = Hosts().Matches(string.Join(' ', command)).Select(match => match.Groups[1].Value);
         if (hosts.Any(IsSource))
-            throw StorageException.Conflict($"the restore command of volume {run.Source} names that volume's "
+            throw StorageException.Conflict($"the restore command of volume {run.QualifiedSource} names that volume's "
                 + "own server, and would overwrite its data: give a command for the target with --command");
 
-        bool IsSource(string host) => host.Split('.').Any(ofSource.Contains) && !ofTarget.Contains(host);
+        // A name without a domain is resolved in the target's namespace.
+        bool IsSource(string host) => host.Split('.').Any(ofSource.Contains) && !ofTarget.Contains(host)
+            && (run.ForeignNamespace.Length == 0 || host.Contains('.', StringComparison.Ordinal));
     }
 
     /// <summary>The DNS names of the services that mount the volume, or the first replica's volume.</summary>

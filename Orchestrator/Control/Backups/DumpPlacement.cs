@@ -45,13 +45,12 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
         var database = CommandTargets.Find(state, run, current);
         if (!CanNodeStage(state, current) || !CanDatabaseStage(current, database))
             return run;
-        var mounts = new LoadedMounts(state, current, LoadReadiness.WriterOf(state, current)!);
-        if (mounts.HasUncopiedLog)
-            return run;
+        var writer = LoadReadiness.WriterOf(state, current)!;
         return run with
         {
             NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true,
-            CopiedSiblings = mounts.VolumesToCopy(),
+            CopiedSiblings = new LoadedMounts(state, current, writer).VolumesToCopy(),
+            ReadOnlyPaths = ReadOnlyLoads.PathsOf(state, writer, current),
         };
     }
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Guesses;
 
 namespace Orchestrator.Control.Backups;
 
@@ -13,21 +12,15 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
 
     /// <summary>Volume names without a namespace prefix, and host paths.</summary>
     private IEnumerable<string> Sources => WritableMounts.Of(state.SpecOf(task).Template)
-        .Where(mount => mount.Type == MountType.Volume || MountSources.IsData(mount.Source))
+        .Where(mount => mount.Type == MountType.Volume || MountSources.MayContainData(mount.Source))
         .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
         .Except([restored.DisplayName]);
-
-    /// <summary>A load changes the database's log. If the log cannot be copied, the earlier data files would no longer
-    /// match it, so the restore could not return to them.</summary>
-    public bool HasUncopiedLog => state.SpecOf(task).Template.AllContainers()
-        .SelectMany(container => WritableMounts.Of(container).Where(mount => SourceOf(mount) == restored.DisplayName)
-            .SelectMany(data => DatabaseLogs.MountsOf(container, data)))
-        .Select(SourceOf).Any(source => source != restored.DisplayName && ReasonNotToCopy(source) is not null);
 
     public ImmutableArray<string> VolumesToCopy() => [.. Sources.Where(source => ReasonNotToCopy(source) is null)];
 
     /// <summary>The sources that a return to the earlier copies would not bring back.</summary>
-    public IEnumerable<string> UncopiedBy(BackupRun run) => Sources.Except(run.CopiedSiblings);
+    public IEnumerable<string> UncopiedBy(BackupRun run) =>
+        Sources.Except(run.CopiedSiblings).Except(run.ReadOnlyPaths);
 
     /// <returns>null if the source is a volume that can be copied and switched with the restored one</returns>
     public string? ReasonNotToCopy(string source)

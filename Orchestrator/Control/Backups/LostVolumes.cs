@@ -139,7 +139,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
             || restore.Snapshot.StartsWith(backup.Snapshot, StringComparison.Ordinal))
             return null; // it is the same snapshot; either ID may be abbreviated
         return $"after its newest backup, volume {copy.DisplayName} was restored from another snapshot. To return to "
-            + $"that one: swarmnet volume restore --snapshot {restore.Snapshot} {EngineNames.Arguments(copy.Name)}";
+            + $"that one: swarmnet volume restore {BackupCatalog.SourceFlag(restore)}--snapshot {restore.Snapshot} "
+            + EngineNames.Arguments(copy.Name);
     }
 
     /// <summary>The task's service has no ready task, and is not global (pinned to each node).</summary>

@@ -103,7 +103,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     private NodeId ResticNodeFor(Volume chosen)
     {
         var repository = run.Settings.Repository;
-        if (LastResticNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) is { } previous)
+        var volume = run.IsRestore ? run.Source : run.Volume;
+        if (LastResticNode(state, run.SourceNamespace, volume, repository) is { } previous)
             return previous;
         // A local repository goes on the first replica's node. Unlike the primary's node, that choice is stable.
         return repository.IsFolder && _selection.Failed.IsEmpty

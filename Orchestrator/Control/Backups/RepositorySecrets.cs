@@ -42,7 +42,8 @@ public static class RepositorySecrets
     {
         var secret = view.SecretNamed(name) ?? throw StorageException.Invalid(
             $"secret {name} not found: create it with "
-            + $"swarmnet secret create{Namespaces.Flag(view.Scope!)} {name} FILE");
+            + $"swarmnet secret create{Namespaces.Flag(view.Scope!)} {name} FILE"
+            + Suggestions.StackPrefixSuffix(name, view.Secrets.Values.Select(other => other.Name)));
         if (secret.Driver is not null)
             throw StorageException.Invalid($"secret {name} has a driver, which provides values only to tasks: use "
                 + "a secret with stored data");

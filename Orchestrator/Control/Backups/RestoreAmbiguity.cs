@@ -82,7 +82,7 @@ internal sealed class RestoreAmbiguity(
     /// of the same data that was still in use after the snapshot. A lineage ID identifies the data.</summary>
     private string? NewerCopyError()
     {
-        if (run.Source != run.Volume
+        if (!run.RestoresOwnSnapshot
             || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
         var lineageId = SnapshotNames.LineageIdOf(chosen);

@@ -10,7 +10,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     /// <summary>False if the caller restores the sibling volumes itself.</summary>
     public bool WarnsAboutSiblings { get; init; } = true;
 
-    private bool IsFromSameVolume => run.Source == run.Volume;
+    private bool IsFromSameVolume => run.RestoresOwnSnapshot;
 
     /// <returns>the run with its chosen snapshot, followed by a new run for each sibling volume</returns>
     /// <exception cref="StorageException">no snapshot fits, or a sibling volume cannot be restored</exception>
@@ -51,13 +51,14 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     {
         const string GiveCommand = "give volume restore the command that reads it with --command";
         var isMounted = new VolumeSiblings(state, run.Namespace).ServicesOf(run.Volume).Any();
-        var canClone = TemporaryServices.SourceTaskOf(state, run.Namespace, run.Source) is not null;
+        var canClone = run.ForeignNamespace.Length == 0
+            && TemporaryServices.SourceTaskOf(state, run.Namespace, run.Source) is not null;
         if (!isMounted && !canClone)
             return $"deploy a service whose database mounts volume {run.Volume}, which then loads it";
-        return new BackupCatalog(state).PolicyOf(run.Namespace, run.Source)?.Settings.RestoreCommand is [_, ..]
+        return new BackupCatalog(state).PolicyOf(run.SourceNamespace, run.Source)?.Settings.RestoreCommand is [_, ..]
             ? GiveCommand
             : $"{GiveCommand}, or store that command: swarmnet volume backup --restore-command "
-                + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}";
+                + $"COMMAND {BackupCatalog.Arguments(run.SourceNamespace, run.Source)}";
     }
 
     private ResticSnapshot RequestedSnapshot() =>
@@ -65,7 +66,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         {
             [var only] => only,
             [] => throw StorageException.Conflict(
-                $"the repository has no snapshot {run.Snapshot} of volume {run.Source}"),
+                $"the repository has no snapshot {run.Snapshot} of volume {run.QualifiedSource}"),
             _ => throw StorageException.Conflict($"several snapshots begin with {run.Snapshot}: give more of the ID"),
         };
 
@@ -79,7 +80,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         throw StorageException.Conflict(history.SnapshotsOf(run.Source) is [.., var newest]
             ? $"the repository has no good snapshot of volume {run.Source}: the newest "
                 + $"{history.DefectOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
-            : $"the repository has no snapshot of volume {run.Source}");
+            : $"the repository has no snapshot of volume {run.QualifiedSource}"
+                + (run.ForeignNamespace is "" ? new BackupCatalog(state).NameHint(run.Namespace, run.Source) : ""));
     }
 
     private IEnumerable<string> WarningsOf(ResticSnapshot snapshot)

@@ -57,8 +57,8 @@ public static class RestoreEffects
             && new LoadedMounts(state, copy, writer).UncopiedBy(run).Any());
 
     internal static string RiskOfUncopiedMount(string source, string reason) =>
-        $"the restore has no copy of {source} ({reason}), so a failure does not undo what the load writes there. If "
-        + "the restored volume has a dump command, the present data is dumped first";
+        $"the restore has no copy of {source} ({reason}), which the load may change, so a failure can leave partial "
+        + "data. If the restored volume has a dump command, the present data is dumped first";
 
     /// <summary>The uncopied mounts of the tasks that have run on a clone. If one of them has the database's log, only
     /// the clone matches that log.</summary>
@@ -71,17 +71,16 @@ public static class RestoreEffects
         return [.. loaders.SelectMany(task => new LoadedMounts(state, loading, task).UncopiedBy(run)).Distinct()];
     }
 
-    internal static string KeptCopiesWarning(string[] changedMounts, Volume[] kept) =>
-        $"the load may have changed {string.Join(", ", changedMounts)}, so the failed copy is kept. If the task cannot "
-        + $"start on the earlier data, scale the service to 0, and run {kept.ResetCommand()} to continue with the "
-        + "failed copy. Otherwise run "
-        + $"{string.Join(" && ", kept.Select(copy => copy.RemoveIncompleteCommand()))} to delete it";
+    internal static string NoReturnWarning(string[] changedMounts, IEnumerable<Volume> earlier) =>
+        $"the task may have changed {string.Join(", ", changedMounts)}, which the earlier files would not match, so "
+        + "it stays on the new copy. If the database keeps no log or data there, you can return to the earlier files: "
+        + $"scale the service to 0, and run {earlier.ResetCommand()}";
 
     private static string RiskOfLoadInPlace(StateSnapshot state, BackupRun run)
     {
         var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
-        return "the dump overwrites the data in the running task, because the volume may be replicated, or it or "
-            + "the database's log cannot be copied, so stop its clients. "
+        return "the dump overwrites the data in the running task, because the volume may be replicated, or "
+            + "cannot be copied, so stop its clients. "
             + (policy is { Settings.Command.IsEmpty: false }
                 ? "The present data is dumped first"
                 : "The volume has no dump command, so the present data is not saved first");

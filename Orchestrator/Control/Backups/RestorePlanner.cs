@@ -55,20 +55,20 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         || state.Nodes.Values
             .Any(node => node.Description.Volumes?.Find(EngineNames.Of(ns, target)) is { IsLocal: false });
 
-    /// <summary>Step 2: chooses the volume whose backup policy names the repository. The source is preferred.</summary>
-    public string PolicyVolume(string source) =>
-        _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, target) is not null ? target : source;
+    /// <summary>Step 2: chooses the backup policy that names the repository. The source's is preferred.</summary>
+    public BackupPolicy? PolicyForRepository(string sourceNs, string source) =>
+        SourcePolicy(sourceNs, source) ?? (sourceNs == ns ? _catalog.PolicyOf(ns, target) : null);
+
+    private BackupPolicy? SourcePolicy(string sourceNs, string source) =>
+        new BackupCatalog(state.In(sourceNs)).PolicyOf(sourceNs, source);
 
     /// <summary>Step 3: only a running database can load a dump. If no service mounts the target, a temporary clone of
-    /// the source's task must load it.</summary>
+    /// the source's task must load it. A task of another namespace is not cloned, because it has secrets.</summary>
     /// <returns>null if no clone is needed, or if there is no task to clone</returns>
-    public ServiceTask? TaskToCloneForRestore(string source)
-    {
-        if (source == target || BackupPolicy.IsTemplate(target))
-            return null;
-        var isMounted = new VolumeSiblings(state, ns).ServicesOf(target).Any();
-        return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
-    }
+    public ServiceTask? TaskToCloneForRestore(string sourceNs, string source) =>
+        sourceNs != ns || source == target || BackupPolicy.IsTemplate(target) || IsTargetMounted
+            ? null
+            : TemporaryServices.SourceTaskOf(state, ns, source);
 
     /// <summary>Step 4: the restore may extend to siblings, the other volumes that the same tasks write to, unless the
     /// request names a source. Records the siblings that the caller may not restore.</summary>
@@ -100,7 +100,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     /// <returns>the policy whose restore command applies; null if files are restored</returns>
     private BackupPolicy? PolicyForCommand(BackupRun run, ServiceTask? taskToClone)
     {
-        var (ofTarget, ofSource) = (_catalog.PolicyOf(ns, target), _catalog.PolicyOf(ns, run.Source));
+        var (ofTarget, ofSource) = (_catalog.PolicyOf(ns, target), SourcePolicy(run.SourceNamespace, run.Source));
         if ((!options.HasSource && !options.HasRepository) || BackupPolicy.IsTemplate(target))
             return ofTarget ?? ofSource;
         if (taskToClone is not null)
@@ -135,7 +135,17 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         if (_targetCopies is [var copy] && !_users.IsLost(copy) && _users.StandaloneUserOf(copy) is { } container)
             throw StorageException.Conflict($"container {container} uses volume {target}, and would keep the "
                 + "earlier data: remove that container first");
-        return run with { NodeId = _nodes.Choose(options).Id };
+        return run with { NodeId = (NodeOfForeignFolder(run) ?? _nodes.Choose(options)).Id };
+    }
+
+    /// <summary>A new volume goes to the node that has the source's repository, if that is a folder.</summary>
+    private Node? NodeOfForeignFolder(BackupRun run)
+    {
+        if (run.ForeignNamespace.Length == 0 || options.Node is not null || _targetCopies.Length > 0 || IsTargetMounted)
+            return null;
+        var id = ReplicaRun.LastResticNode(
+            state.In(run.SourceNamespace), run.SourceNamespace, run.Source, run.Settings.Repository);
+        return state.Node(id) is { } node && _nodes.ProblemOf(node) is null ? node : null;
     }
 
     /// <summary>The only way to restore a replica without the database's dump: the request names that one replica's

@@ -17,7 +17,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     public ImmutableArray<Change> AfterSuccess(
         BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => run.Operation() switch
     {
-        ResticOperation.List => changes.FailOnException(() => ChooseSnapshots(new(state, run.Namespace, listings))),
+        ResticOperation.List =>
+            changes.FailOnException(() => ChooseSnapshots(new(state, run.SourceNamespace, listings))),
         ResticOperation.CopyVolume =>
             changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskOnClones(listings),
         ResticOperation.RestoreFiles => changes.Advance([RunChangeSet.WithSize(updated, result.Bytes)]),
@@ -122,6 +123,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var loading = changes.LoadingCopies;
         if (loading.Length != run.PerVolume().Length)
             return changes.Fail(ReplacedError);
+        if (ReadOnlyLoads.LiftIfTaskFailed(state, run, loading, now) is { IsEmpty: false } lifted)
+            return lifted;
         var readiness = new LoadReadiness(state, run, loading[0], now);
         if (readiness.ReasonToWait() is not { } reason)
             return changes.Advance([run]);

@@ -106,31 +106,36 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
     public ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> members)
     {
-        var (taskChanges, warning) = EndLoad(hasSucceeded: phase == BackupPhase.Succeeded);
+        var (taskChanges, noReturnWarning) = EndLoad(hasSucceeded: phase == BackupPhase.Succeeded);
         foreach (var member in Runs.SelectMany(member => member.PerVolume()))
             Release(member);
-        var ended = members.Select(
-            member => WithOutcome(member.WithWarning(warning), hasFailed: phase == BackupPhase.Failed));
+        if (noReturnWarning.Length > 0) // the outcome is that of a load in place
+            members = members.Select(member =>
+                member.WithWarning(noReturnWarning) with { LoadsIntoNewVolume = false, CopiesFiles = false });
+        var ended = members.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed));
         return Enter(phase, ended).AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
     }
 
-    private (IEnumerable<Change> TaskChanges, string Warning) EndLoad(bool hasSucceeded)
+    /// <summary>A task that could write to an uncopied mount may have its log there. Only the new copies match that
+    /// log, so the task keeps them even after a failure.</summary>
+    private (IEnumerable<Change> TaskChanges, string NoReturnWarning) EndLoad(bool hasSucceeded)
     {
         var loading = LoadingCopies;
         if (loading.Length == 0)
             return ([], "");
         if (hasSucceeded)
             return (DumpCutover.Complete(state, Volumes, loading, now), "");
-        var changedMounts = RestoreEffects.ChangedMountsOf(state, run, loading[0]);
-        var keepsCopies = changedMounts.Length > 0;
-        return (DumpCutover.Undo(state, Volumes, loading, keepsCopies, now),
-            keepsCopies ? RestoreEffects.KeptCopiesWarning(changedMounts, loading) : "");
+        if (RestoreEffects.ChangedMountsOf(state, run, loading[0]) is not [_, ..] changedMounts)
+            return (DumpCutover.Undo(state, Volumes, loading, now), "");
+        var warning = RestoreEffects.NoReturnWarning(
+            changedMounts, loading.Select(copy => DumpCutover.EarlierCopyOf(Volumes, copy)).OfType<Volume>());
+        return (DumpCutover.Complete(state, Volumes, loading, now), warning);
     }
 
     /// <summary>Adds the downtime and any failure details. <c>run.Phase</c> is the phase that is being left.</summary>
     private BackupRun WithOutcome(BackupRun member, bool hasFailed)
     {
-        if (hasFailed && run is { Kind: RunKind.DumpInPlace, Phase: BackupPhase.Importing })
+        if (hasFailed && member.Kind == RunKind.DumpInPlace && run.Phase == BackupPhase.Importing)
             member = member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data");
         if (hasFailed && run.IsRestore)

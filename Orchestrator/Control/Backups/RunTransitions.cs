@@ -33,6 +33,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var updated = WithMessagesOf(result);
         if (run.Phase == BackupPhase.Saving)
             updated = updated with { Snapshot = result.Snapshot };
+        // The safety dump has failed, so nothing was loaded. That is a rejection, like a failure in the preparation.
+        if (run.Phase == BackupPhase.Importing && listings is [{ Result.Error.Length: > 0 }])
+            return new RunChangeSet(state, run with { Phase = BackupPhase.Preparing }, now).Fail(result.Error);
         if (result.Error.Length > 0)
             return AfterError(updated, result.Error);
         return run.IsRestore

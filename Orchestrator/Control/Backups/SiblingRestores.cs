@@ -14,7 +14,7 @@ internal sealed class SiblingRestores(
     private IEnumerable<string> SavedSiblings => SnapshotNames.SiblingsOf(snapshot);
 
     /// <summary>With <c>--from</c>, the user names the one volume whose backup to read.</summary>
-    private bool RestoresOneVolume => run.SkipsSiblingVolumes || run.Source != run.Volume;
+    private bool RestoresOneVolume => run.SkipsSiblingVolumes || !run.RestoresOwnSnapshot;
 
     /// <exception cref="StorageException">a sibling cannot be restored</exception>
     public BackupRun[] NewRuns()

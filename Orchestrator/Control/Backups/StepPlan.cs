@@ -12,10 +12,10 @@ public sealed record StepCall(BackupRepository Repository, ResticStreamRequest R
     /// dump can end without a result, as when it is cancelled or the leader changes.</summary>
     public ResticResult? MessagesToStore { get; init; }
 
-    /// <summary>The safety dump's command has failed, as opposed to its repository.</summary>
-    public bool HasCommandFailed { get; set; }
-
     public ResticResult Result { get; set; } = new();
+
+    /// <summary>The namespace that has the repository's secrets.</summary>
+    public string NamespaceIn(BackupRun run) => SafetyDumpSettings is null ? run.SourceNamespace : run.Namespace;
 }
 
 /// <summary>Plans the restic requests for the current phase of a backup or restore. Volumes that are backed up together
@@ -62,24 +62,27 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         };
     }
 
+    /// <param name="volume">in the namespace of the run's source</param>
     internal static ResticStreamRequest NewRequest(BackupRun run, ResticOperation operation, string volume) => new()
     {
-        Operation = operation, RunId = run.Id, Host = SnapshotNames.HostOf(run.Namespace, volume),
+        Operation = operation, RunId = run.Id, Host = SnapshotNames.HostOf(run.SourceNamespace, volume),
         StallLimit = operation is ResticOperation.List or ResticOperation.Prepare ? ListTimeout : StallTimeout,
     };
 
-    /// <summary>Backs up or restores the data. A safety dump first saves the data that a restore overwrites.</summary>
+    /// <summary>Backs up or restores the data. A safety dump first saves the data that a restore overwrites. If its
+    /// failure ends the restore, that failure is the only listing.</summary>
     private IEnumerable<StepCall> Transfer()
     {
         var (transfer, safetyDump) = new TransferCalls(state, run).Create(_groupRuns);
         if (safetyDump is not null)
             yield return safetyDump;
-        if (safetyDump is { HasCommandFailed: false, Result.Error.Length: > 0 })
+        if (safetyDump is { Result.Error.Length: > 0 } && !run.IsForced)
         {
+            _listings.Add(new(run.Volume, safetyDump.Repository, safetyDump.Result));
             Result = safetyDump.Result with
             {
-                Error = "nothing was loaded, because the present data could not be saved first. Repair the "
-                    + $"repository, or remove the backup policy to restore without that: {safetyDump.Result.Error}",
+                Error = "nothing was loaded, because the present data could not be saved first. To restore "
+                    + $"without a way back, add --force: {safetyDump.Result.Error}",
             };
             yield break;
         }
@@ -165,8 +168,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// repository in a sibling's policy. A sibling without a policy is looked for there too.</summary>
     private BackupRepository RepositoryOf(string sibling)
     {
-        var own = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
-        var ofSibling = _catalog.PolicyOf(run.Namespace, sibling)?.Settings.Repository;
+        var own = _catalog.PolicyOf(run.SourceNamespace, _listings[0].Volume)?.Settings.Repository;
+        var ofSibling = _catalog.PolicyOf(run.SourceNamespace, sibling)?.Settings.Repository;
         return ofSibling is null || ofSibling.Location == own?.Location ? run.Settings.Repository : ofSibling;
     }
 

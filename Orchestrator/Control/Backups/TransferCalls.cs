@@ -67,6 +67,7 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
             return null;
         var request = StepPlan.NewRequest(run, ResticOperation.BackUpStream, run.Volume) with
         {
+            Host = SnapshotNames.HostOf(run.Namespace, run.Volume),
             Tags = SnapshotNames.SafetySnapshotTagsOf(state.Cluster!, copy), FileName = SnapshotNames.FileOf(run),
         };
         return new StepCall(settings.Repository, request) { SafetyDumpSettings = settings.WithCurrentCommands() };

@@ -68,7 +68,9 @@ internal static class JobRuns
             ? job.Runs.Any(run => run.IsActive && !StalledRuns.IsIdle(plan, run)) // idle: all of its tasks are waiting
             : job.Runs.Count(run => run.IsActive) >= MaxRuns;
         var isMissed = plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec);
-        if (isBlocked || isMissed || ServiceOptions.ScheduleSuspended.Of(service.Spec))
+        // A held time is not made up for later, because the cluster's original may have run the job at that time.
+        var isHeld = ScheduleHold.IsActive(plan.State) || due <= ScheduleHold.ResumedAt(plan.State);
+        if (isBlocked || isMissed || isHeld || ServiceOptions.ScheduleSuspended.Of(service.Spec))
             return job;
         if (overlap != JobOverlap.Allow)
             job = WithRunsStopped(job, run => run.IsActive, plan.Now);
@@ -93,6 +95,8 @@ internal static class JobRuns
         if (isFinished)
             return Ended(JobOutcome.Failed,
                 $"{failedPermanently} of {completed + failedPermanently} tasks failed permanently{LastError(failed)}");
+        if (run.DueAt is not null && ScheduleHold.IsActive(plan.State)) // its tasks would start again on other nodes
+            return Ended(JobOutcome.Stopped, "the cluster was restored from a backup");
         if (service.IsHeld && !tasks.Any(task => OneShots.MayBeRunning(plan.State, task)))
             return Ended(failures == 0 ? JobOutcome.Stopped : JobOutcome.Failed, "its release was abandoned");
         var newestRun = service.Job!.LastRun;

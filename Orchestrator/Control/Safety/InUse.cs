@@ -64,7 +64,7 @@ public sealed class InUse(StateSnapshot state)
 
     public BackupRun? BackupRunOf(SecretOrConfig file) => state.All(StoredKinds.BackupRuns).Values
         .Where(run => run is { IsFinished: false, Error.Length: 0 }) // after an error, no further step starts
-        .FirstOrDefault(run => IsReferencedByName(file, run.Namespace, run.Settings.Repository.Secrets()));
+        .FirstOrDefault(run => IsReferencedByName(file, run.SourceNamespace, run.Settings.Repository.Secrets()));
 
     public IEnumerable<DnsDomain> DnsDomainsOf(SecretOrConfig file) => state.All(StoredKinds.Acme).Values
         .SelectMany(settings => settings.DnsDomains).Where(domain => domain.Secret == file.Id);

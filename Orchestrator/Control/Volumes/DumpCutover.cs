@@ -46,17 +46,13 @@ internal static class DumpCutover
         return DumpLoads.EndIsolation(state, loaded, now);
     }
 
-    /// <param name="keepsCopies">the new copies stay as incomplete ones, instead of being deleted</param>
     /// <returns>changes to commit in one transaction with the change set</returns>
     public static IEnumerable<Change> Undo(
-        StateSnapshot state, VolumeChangeSet changeSet, Volume[] loading, bool keepsCopies, DateTimeOffset now)
+        StateSnapshot state, VolumeChangeSet changeSet, Volume[] loading, DateTimeOffset now)
     {
         foreach (var copy in loading)
         {
-            if (keepsCopies)
-                changeSet.Put(AsIncomplete(copy) with { Lock = null });
-            else
-                VolumeLocks.Release(changeSet, AsIncomplete(copy)); // also requests an incomplete copy's removal
+            VolumeLocks.Release(changeSet, AsIncomplete(copy)); // also requests an incomplete copy's removal
             if (EarlierCopyOf(changeSet, copy) is { } earlier)
                 changeSet.PutKeepingGeneration(Reactivated(earlier, copy));
         }

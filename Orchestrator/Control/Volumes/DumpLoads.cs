@@ -15,6 +15,15 @@ public static class DumpLoads
         && state.Node(task.NodeId!.Value) is { Description.RunsContainers: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
+    /// <summary>The host paths that the task mounts read-only while it is isolated, contrary to its spec.</summary>
+    public static string[] ReadOnlyPathsOf(StateSnapshot state, ServiceTask task) => !task.IsIsolated ? [] :
+    [
+        .. state.VolumesOn(task.NodeId!.Value)
+            .Where(copy => IsLoading(copy) && VolumeMounts.CanWrite(state, task, copy))
+            .SelectMany(copy =>
+                state.All(StoredKinds.BackupRuns).GetValueOrDefault(copy.Lock!.Operation)?.ReadOnlyPaths ?? []),
+    ];
+
     /// <summary>The isolated tasks that mount the copy, except those that have ended or are being replaced.</summary>
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
         VolumeLocks.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.KeepsSlot(task));
@@ -60,9 +69,12 @@ public static class DumpLoads
         var ignoringBudgets = StopPermit.Unconditional(StopCause.VolumeCutover, now);
         var isolated = loaded.SelectMany(copy => IsolatedUsersOf(state, copy)).DistinctBy(task => task.Id);
         foreach (var task in isolated.Where(task => !waiting.Contains(task.Id)))
-            yield return Change.Update(HasUnpublishedHostPorts(state, task) // only a new task can publish them
+            yield return Change.Update(NeedsNewContainer(task)
                 ? ignoringBudgets.Evict(task, $"volume {loaded[0].DisplayName} is restored")
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
+
+        bool NeedsNewContainer(ServiceTask task) =>
+            HasUnpublishedHostPorts(state, task) || ReadOnlyPathsOf(state, task).Length > 0;
     }
 
     /// <summary>After a failed load, the tasks must start again on the earlier copies.</summary>

@@ -24,7 +24,4 @@ public static class VolumeCopies
     /// <summary>For the volumes of one task, which are consistent only with each other.</summary>
     internal static string ResetCommand(this IEnumerable<Volume> copies) =>
         string.Join(" && ", copies.Select(copy => copy.ResetCommand()));
-
-    internal static string RemoveIncompleteCommand(this Volume copy) =>
-        $"swarmnet volume rm --node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}";
 }

@@ -11,6 +11,18 @@ public static class Suggestions
         return near.Count == 0 ? null : $"Did you mean {string.Join(" or ", near)}?";
     }
 
+    /// <summary>Suggests the names that consist of a stack's prefix and the typed name.</summary>
+    public static string? WithStackPrefix(string typed, IEnumerable<string> known)
+    {
+        var prefixed = known.Where(name => name.EndsWith($"_{typed}", StringComparison.Ordinal))
+            .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).Take(MaxSuggestions).ToList();
+        return prefixed.Count == 0 ? null : $"Did you mean {string.Join(" or ", prefixed)}?";
+    }
+
+    /// <returns>that suggestion in parentheses, to append to a message; empty if there is none</returns>
+    public static string StackPrefixSuffix(string typed, IEnumerable<string> known) =>
+        WithStackPrefix(typed, known) is { } hint ? $" ({hint})" : "";
+
     public static IReadOnlyList<string> Nearest(string typed, IEnumerable<string> known)
     {
         var limit = Math.Max(1, typed.Trim('-').Length / 3);

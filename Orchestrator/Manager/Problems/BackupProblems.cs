@@ -36,9 +36,9 @@ internal static class BackupProblems
         if (failed is null)
             return null;
         var arguments = BackupCatalog.Arguments(failed.Namespace, failed.Volume);
-        var sourceFlag = failed.Source == failed.Volume
+        var sourceFlag = failed.RestoresOwnSnapshot
             ? $"--snapshot {failed.Snapshot[..8]}"
-            : $"--from {ShellWords.Quote(failed.Source)}";
+            : $"--from {ShellWords.Quote(failed.QualifiedSource)}";
         var finding = new Finding(Severity.Warn, Check,
             $"the restore of {BackupCatalog.Describe(failed.Namespace, failed.Volume)} failed: {failed.Error}",
             partialImport is null ? "the backup may be unusable" : "the volume may have only a part of the dump",

@@ -16,7 +16,7 @@ internal static class JobProblems
         if (service.Job is not { } job)
             return null;
         var finding = OfSchedule(service) ?? OfFailed(service, job) ?? OfWaiting(state, service, job, now)
-            ?? OfReplaced(service, job) ?? OfBlocking(service, job, now);
+            ?? OfReplaced(state, service, job) ?? OfBlocking(service, job, now);
         return finding is null ? null : Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
     }
 
@@ -49,10 +49,12 @@ internal static class JobProblems
         return FindingOf(service, "does not start", $"run {run.Number}: {cause}", "explain service");
     }
 
-    private static Finding? OfReplaced(Service service, JobStatus job)
+    private static Finding? OfReplaced(StateSnapshot state, Service service, JobStatus job)
     {
+        var restoredAt = state.Cluster?.Restores.LastOrDefault()?.At; // a restore stops the runs in progress
         var replaced = job.Runs.Reverse().Where(run => !run.IsActive)
-            .TakeWhile(run => run is { Outcome: JobOutcome.Stopped, DueAt: not null }).Count();
+            .TakeWhile(run => run is { Outcome: JobOutcome.Stopped, DueAt: not null })
+            .Count(run => restoredAt is null || run.StartedAt > restoredAt);
         return replaced < MinReplacedRuns ? null : FindingOf(
             service, "does not finish", $"its last {replaced} runs were replaced by later ones", "explain service");
     }

@@ -31,6 +31,7 @@ internal enum ProblemKind
     Ca,
     Credential,
     Backup,
+    Schedules,
     Volume,
     Webhook,
     Socket,
@@ -54,6 +55,9 @@ internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding
 
     /// <summary>The problem also appears briefly in normal operation, such as during a reboot.</summary>
     public bool MayBeTransient { get; init; } = true;
+
+    /// <summary>The problem is announced again at this interval; null to announce it once.</summary>
+    public TimeSpan? RepeatInterval { get; init; }
 
     /// <summary>The stored name; null for a problem of the whole cluster.</summary>
     public string? Namespace { get; init; }

@@ -39,7 +39,8 @@ internal sealed class ProblemDebouncer
 
     private Change? ObservePresent(Problem problem, OpenProblem? open, DateTimeOffset now, List<DateTimeOffset> delays)
     {
-        var isNew = open is null || (problem.IsCritical && !open.IsCritical) || AffectsMore(problem, open);
+        var isNew = open is null || (problem.IsCritical && !open.IsCritical) || AffectsMore(problem, open)
+            || now - open.Meta.UpdatedAt >= problem.RepeatInterval;
         var since = isNew ? _observed.GetValueOrDefault(problem.Id)?.NewSince ?? now : (DateTimeOffset?)null;
         _observed[problem.Id] = new Observation(since, AbsentSince: null);
         if (since is null || _effects.IsExplained(problem))

@@ -34,6 +34,7 @@ internal static class SnapshotCommands
             "swarmnet volume restore shop_data",
             "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
             "swarmnet volume restore --from shop_data shop_data-check",
+            "swarmnet volume restore --namespace staging --from production/shop_data shop_data",
         ],
         NameArgument = VolumeClient.Kind,
         Flags =
@@ -41,7 +42,9 @@ internal static class SnapshotCommands
             .. RepositoryFlags.Create(),
             Flag.Text("--snapshot", "Snapshot to restore (default: the newest, unless that is in doubt)", "id"),
             Flag.Text("--node", "Node for the restored copy (default: the volume's node, if it is ready)", "node"),
-            Flag.Text("--from", "Restore a snapshot of this volume, without the volumes saved with it", "volume"),
+            Flag.Text("--from", "Restore a snapshot of this volume, without the volumes saved with it",
+                "[namespace/]volume"),
+            Flag.Switch("--force", "Load a dump even if the data that it overwrites cannot be saved first"),
             Flag.Text("--command", "Command in the volume's task that reads a dump from standard input", "command"),
             Flag.Switch("--detach", "Start the restore without waiting for it", "-d"),
         ],
@@ -81,6 +84,7 @@ internal static class SnapshotCommands
         {
             Repository = RepositoryFlags.Read(cli), Node = cli.Text("--node"), Snapshot = cli.Text("--snapshot"),
             From = cli.Text("--from"), Command = RepositoryFlags.Command(cli),
+            Force = cli.IsOn("--force") ? true : null,
         };
         var started = await cli.Api.RestoreVolumeAsync(volume, request, ct);
         return await new BackupProgress(cli, volume).FollowAsync(started, ct);

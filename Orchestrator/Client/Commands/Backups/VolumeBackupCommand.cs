@@ -129,6 +129,15 @@ internal static class VolumeBackupCommand
         return (preset.Command, preset.RestoreCommand);
     }
 
+    private static async Task<BackupPolicyDto> PolicyToCopyAsync(Invocation cli, string volume, CancellationToken ct)
+    {
+        if (await FindAsync(cli, volume, ct) is { } policy)
+            return policy;
+        var names = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Select(other => other.Volume);
+        throw new CliException(ExitCode.NotFound, $"volume {volume} has no backup policy", "--like",
+            Suggestions.WithStackPrefix(volume, names));
+    }
+
     /// <summary>A setting without a flag keeps its old value. With <c>--like</c>, the repository, schedule and
     /// retention come from the other volume's policy instead.</summary>
     private static async Task<BackupPolicyDto> ApplyFlagsAsync(
@@ -137,7 +146,7 @@ internal static class VolumeBackupCommand
         var like = cli.Text("--like");
         if (like is "")
             throw CliException.Usage("--like is empty");
-        var basePolicy = like is null ? old : await cli.Api.GetBackupPolicyAsync(like, ct);
+        var basePolicy = like is null ? old : await PolicyToCopyAsync(cli, like, ct);
         var (command, restore) = CommandsOf(cli);
         var consistency = cli.Choice("--consistency", "stop", "command", "live")
             ?? (command is null ? old.Consistency : "command");

@@ -30,6 +30,10 @@ internal static class SwarmClient
     public static Task UnlockSwarmAsync(this ApiClient api, string key, CancellationToken ct) => api.PostAsync(
         "/swarm/unlock", ApiBody.Of(new UnlockKeyDto { UnlockKey = key }, WireJson.Default.UnlockKeyDto), ct);
 
+    /// <summary>Also stores the spec.</summary>
+    public static Task ResumeSchedulesAsync(this ApiClient api, SwarmDto swarm, CancellationToken ct) =>
+        api.UpdateSwarmAsync(swarm, ct, ("resumeSchedules", "true"));
+
     public static Task RotateUnlockKeyAsync(this ApiClient api, SwarmDto swarm, CancellationToken ct) =>
         api.UpdateSwarmAsync(swarm, ct, ("rotateManagerUnlockKey", "true"));
 

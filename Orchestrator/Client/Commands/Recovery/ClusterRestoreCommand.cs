@@ -59,5 +59,8 @@ internal static class ClusterRestoreCommand
             error.WriteLine($"{result.FormerManagers} former manager{(result.FormerManagers == 1 ? " is a worker" :
                 "s are workers")} now: make sure that none of them still runs as a manager of the old cluster.");
         error.WriteLine("Add more managers soon: swarmnet join-token manager");
+        if (result.SchedulesHeld)
+            error.WriteLine("Scheduled jobs and backups are held. Unless this is a rehearsal, restore the volumes, and "
+                + "then run: swarmnet update --resume-schedules");
     }
 }

@@ -110,6 +110,24 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// <summary>For a restore of an image's volume, the replica that its snapshot names; otherwise null.</summary>
     [Key(38)] public ImageVolumeOwner? Owner { get; init; }
 
+    /// <summary>Set by <c>--force</c>: the dump is loaded even if the present data cannot be dumped first.</summary>
+    [Key(42)] public bool IsForced { get; init; }
+
+    /// <summary>The name of the namespace that has <see cref="Source"/> and the repository's secrets, such as
+    /// <c>default</c>. Empty if that is the run's own namespace.</summary>
+    [Key(43)] public string ForeignNamespace { get; init; } = "";
+
+    /// <summary>With <see cref="CopiesFiles"/>: host paths that the task mounts read-only during the load.</summary>
+    [Key(44)] public ImmutableArray<string> ReadOnlyPaths { get; init; } = [];
+
+    /// <summary>The stored name of the namespace whose snapshots the run reads, and whose secrets open them.</summary>
+    public string SourceNamespace => ForeignNamespace.Length > 0 ? Namespaces.ToStored(ForeignNamespace) : Namespace;
+
+    /// <summary>The source as <c>--from</c> names it.</summary>
+    public string QualifiedSource => ForeignNamespace.Length > 0 ? $"{ForeignNamespace}/{Source}" : Source;
+
+    public bool RestoresOwnSnapshot => QualifiedSource == Volume;
+
     /// <summary>Not stored. A restore of a dump becomes a restore of files if the chosen snapshot has files.</summary>
     public RunKind Kind => IsRestore ? KindOfRestore : KindOfBackup;
 
@@ -152,7 +170,7 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     public BackupRun AsFileRestore() => this with
     {
         LoadsIntoNewVolume = false, CopiesFiles = false, UsesTemporaryService = false, CopiedSiblings = [],
-        Settings = Settings with { Command = [] },
+        ReadOnlyPaths = [], Settings = Settings with { Command = [] },
     };
 
     /// <summary>This run, and then a view of it for each of <see cref="CopiedSiblings"/>, which has that volume's name.

@@ -8,4 +8,10 @@ public sealed record RestoreRecord
     [Key(0)] public required string Id { get; init; }
 
     [Key(1)] public DateTimeOffset At { get; init; }
+
+    /// <summary>No schedule starts a job or a backup. False after a restore by 0.6 or earlier.</summary>
+    [Key(2)] public bool HoldsSchedules { get; init; }
+
+    /// <summary>When a user ended that hold.</summary>
+    [Key(3)] public DateTimeOffset? ResumedAt { get; init; }
 }

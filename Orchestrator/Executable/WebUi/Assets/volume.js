@@ -156,6 +156,15 @@ const backUp = name => ({
     verb: 'Back up',
 });
 
+const ForceField = {
+    name: 'force',
+    label: 'If data that the dump overwrites cannot be saved first',
+    options: [
+        ['', 'Stop the restore'],
+        ['force', 'Restore anyway'],
+    ],
+};
+
 /**
  * @param {Volume} volume
  * @param {string} target the name under which the snapshot is stored
@@ -180,7 +189,14 @@ function restore(volume, target, snapshot) {
             note && h('p', { class: 'warn' }, `About this snapshot: ${note}.`),
         ],
         danger: volume.Name,
-        command: () => ['volume', 'restore', `--snapshot=${idOf(snapshot)}`, target],
+        fields: snapshot.Kind === 'dump' ? [ForceField] : [],
+        command: ({ force }) => [
+            'volume',
+            'restore',
+            `--snapshot=${idOf(snapshot)}`,
+            ...(force ? ['--force'] : []),
+            target,
+        ],
         verb: 'Restore',
     };
 }

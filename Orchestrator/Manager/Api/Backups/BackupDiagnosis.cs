@@ -1,4 +1,5 @@
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Leader.Backups;
@@ -36,7 +37,10 @@ internal static class BackupDiagnosis
         List<string> warnings = [.. await CheckResticOnNodesAsync(manager, state, [policy], ct)];
         var volumes = new BackupCatalog(state).VolumesOf(policy).ToArray();
         if (volumes.Length == 0 && policy.Stack.Length == 0)
-            warnings.Add($"no volume {policy.Volume} exists yet; the policy applies once a task has created it");
+            warnings.Add($"no volume {policy.Volume} exists yet; the policy applies once a task has created it"
+                + new BackupCatalog(state).NameHint(policy.Namespace, policy.Volume));
+        if (policy.Schedule.Length > 0 && ScheduleHold.IsActive(state))
+            warnings.Add($"the schedules of this restored cluster are held until {ScheduleHold.ResumeCommand}");
         warnings.AddRange(volumes.Where(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name).Length > 1)
             .Select(RunTransitions.MultipleCopiesError));
         if (policy.Settings.Repository.IsFolder)

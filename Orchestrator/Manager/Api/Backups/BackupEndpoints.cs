@@ -142,7 +142,18 @@ internal sealed class BackupEndpoints(ApiContext context)
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
         var latest = manager.State;
         manager.Audit?.Name = string.Join(", ", RestoreEffects.SiblingsOf(latest, run).Prepend(name));
+        if (run.ForeignNamespace.Length > 0)
+            AuditCopy(http, manager, run);
         await RespondAsync(http, latest, [run], RestoreEffects.WarningsOf(latest, run));
+    }
+
+    /// <summary>The source's namespace gets an entry too, because its data leaves it.</summary>
+    private static void AuditCopy(HttpContext http, ManagerContext manager, BackupRun run)
+    {
+        manager.Audit?.Name = $"{run.Volume} from {run.QualifiedSource}";
+        manager.Audit?.Parts.Add(new(
+            new(Verb.Update, Kind), run.ForeignNamespace, $"{run.Source} to {manager.Caller.Namespace}/{run.Volume}",
+            $"{http.Request.Method} {http.Request.Path.Value}"));
     }
 
     /// <summary>Runs restic on a node.</summary>

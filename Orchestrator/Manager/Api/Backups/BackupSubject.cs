@@ -15,9 +15,7 @@ internal sealed class BackupSubject(StateSnapshot state, string ns, string name)
     public string Description => BackupCatalog.Describe("", name);
 
     /// <summary>The policy that covers the subject. For a volume, that may be the policy of a template.</summary>
-    public BackupPolicy Policy => Catalog.PolicyOf(ns, name) ?? throw ApiException.Missing(
-        $"{Description} has no backup policy: give a repository and its password with "
-        + "--repository and --password-secret");
+    public BackupPolicy Policy => Catalog.PolicyOf(ns, name) ?? throw NoPolicyError(name);
 
     /// <summary>The <c>Volume</c> of the subject's runs. A policy that dumps only one replica of a database records its
     /// runs under its template.</summary>
@@ -30,6 +28,10 @@ internal sealed class BackupSubject(StateSnapshot state, string ns, string name)
     /// <summary>Oldest first. A template has the runs of all its volumes.</summary>
     public IEnumerable<BackupRun> Runs => Catalog.Runs.SelectMany(runs => runs).Where(Includes)
         .OrderBy(run => run.Meta.CreatedAt);
+
+    public static ApiException NoPolicyError(string volume, string hint = "") => ApiException.Missing(
+        $"{BackupCatalog.Describe("", volume)} has no backup policy: give a repository and its password with "
+        + $"--repository and --password-secret{hint}");
 
     private bool Includes(BackupRun run) => run.Volume == RunVolume || SlotTemplates.Matches(name, run.Volume)
         || Catalog.PolicyOf(ns, run.Volume)?.Volume == name; // a kept image volume has the policy of a named one

@@ -36,7 +36,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         // The plan yields restic calls, and collects their results. Its first listing is that of the run's source.
         var plan = new StepPlan(state, run);
         foreach (var resticCall in plan.Calls())
-            resticCall.Result = await RunOnAgentAsync(node.Id, resticCall, ct);
+            resticCall.Result = await RunOnAgentAsync(run, node.Id, resticCall, ct);
         if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
             throw StorageException.Conflict($"node {node.Description.Hostname} finds no backup in {folder.Location}"
                 + (plan.Result.Error.Length > 0 ? $" ({BackupWorker.Sanitize(plan.Result.Error)})" : "")
@@ -44,17 +44,17 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         if (plan.Result.Error is { Length: > 0 } error)
             throw StorageException.Conflict(
                 $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
-        return new SnapshotHistory(state, run.Namespace, plan.Listings);
+        return new SnapshotHistory(state, run.SourceNamespace, plan.Listings);
     }
 
-    private async Task<ResticResult> RunOnAgentAsync(NodeId node, StepCall call, CancellationToken ct)
+    private async Task<ResticResult> RunOnAgentAsync(BackupRun run, NodeId node, StepCall call, CancellationToken ct)
     {
         if (_failures.TryGetValue((node, call.Repository), out var earlierFailure))
             return earlierFailure;
         // Clear the run ID: the agent would otherwise cancel the restic operation of a restore that is in progress.
         var request = call.Request with { RunId = "" };
         var send = new ResticExchange(manager.Streams, manager.Time).TrySender(node);
-        var result = await new RepositoryClient(state, manager.Namespace, node, send)
+        var result = await new RepositoryClient(state, run.SourceNamespace, node, send)
             .RunAsync(call.Repository, request, ct);
         if (result.Error.Length > 0)
             _failures[(node, call.Repository)] = result;

@@ -4,13 +4,15 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>Authorizes a request to restore the target volume, and builds the record of that restore. The source is the
 /// volume whose backup is read; by default, the target itself.</summary>
 /// <remarks>A restore copies files, or runs a command that loads a dump. The caller always needs access to the target's
-/// tasks, and also to the source's tasks if a clone of one of them loads the dump.</remarks>
+/// tasks, and also to the source's tasks if a clone of one of them loads the dump, or if the source is in another
+/// namespace.</remarks>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string target, VolumeRestoreDto dto)
 {
     private readonly string _ns = manager.Namespace;
@@ -19,80 +21,121 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     public BackupRun ToRun()
     {
         manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
-        RequireAccessToTasksOf(target);
+        RequireAccessToTasksOf(manager, target);
+        var source = ReadSource();
         var planner = new RestorePlanner(state, _ns, target, new RestoreOptions(
             HasSource: dto.From is not null, HasRepository: dto.Repository is not null,
             HasCommand: dto.Command is [_, ..], dto.Node, text => Lookups.Node(state, text)));
         planner.RequireNoConflict();
-        var source = dto.From is { } from ? BackupRequests.VolumeName(_ns, from) : target;
-        var (run, taskToClone) = ReadRequest(planner, source);
+        var taskToClone = planner.TaskToCloneForRestore(source.Namespace, source.Volume);
+        var run = NewRun(planner, source, volumeOfCommandTask: taskToClone is null ? target : source.Volume);
         if (run.Settings.Command.IsEmpty)
             run = WithDefaultCommand(planner, run, taskToClone);
+        if (run.IsDump && source.Namespace != _ns) // as for a restore of the dump in its own namespace
+            BackupAuthorization.Command(source.Manager, state.In(source.Namespace), source.Volume);
+        if (run.IsForced || source.Namespace != _ns)
+            ClusterFormat.RequireCurrent(manager);
         if (!RestorePlanner.NeedsTemporaryService(run, taskToClone))
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
-        RequireAccessToTasksOf(source);
+        RequireAccessToTasksOf(manager, source.Volume);
         return planner.InTemporaryService(run, taskToClone);
     }
 
-    /// <summary>Validates and authorizes the snapshot, the repository and the command that the request names.</summary>
-    /// <returns>the run, which has no node yet. If no service mounts the target, also the task of the source that a
-    /// temporary service would clone to load a dump</returns>
-    private (BackupRun Run, ServiceTask? TaskToClone) ReadRequest(RestorePlanner planner, string source)
+    /// <summary>The caller is authorized before anything of another namespace is read, so that a denial does not
+    /// depend on what exists there.</summary>
+    private Source ReadSource()
     {
-        // The default repository comes from the source's backup policy, or from the target's if only that has one.
-        var policyOwner = new BackupSubject(state, _ns, planner.PolicyVolume(source));
+        if (dto.From?.Split('/', 2) is not [var ns, var volume])
+            return new(manager, dto.From is { } from ? BackupRequests.VolumeName(_ns, from) : target);
+        if (!Namespaces.IsValid(ns))
+            throw ApiException.Bad($"invalid namespace of the source: expected {Namespaces.Rule}");
+        var inSource = manager with { Caller = manager.Caller.In(ns) };
+        var source = new Source(inSource, BackupRequests.VolumeName(inSource.Namespace, volume));
+        if (source.Namespace == _ns)
+            return source;
+        foreach (var kind in (string[])[BackupEndpoints.Kind, "volume"])
+            inSource.Require(new(Verb.Update, kind), "only a user who may restore the source may copy its backup");
+        inSource.RequireNamespace();
+        RequireAccessToTasksOf(inSource, source.Volume);
+        return source;
+    }
+
+    /// <summary>Validates and authorizes the snapshot, the repository and the command that the request names.</summary>
+    /// <returns>the run, which has no node yet</returns>
+    private BackupRun NewRun(RestorePlanner planner, Source source, string volumeOfCommandTask)
+    {
         var command = BackupRequests.Command(dto.Command);
-        if (dto.Repository is not null)
-            manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
-        var taskToClone = planner.TaskToCloneForRestore(source);
-        var volumeOfCommandTask = taskToClone is null ? target : source;
         var now = manager.Time.GetUtcNow();
         var run = new BackupRun
         {
             Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), PhaseStartedAt = now, Namespace = _ns,
-            Volume = target, Source = source, Snapshot = BackupRequests.Snapshot(dto.Snapshot),
+            Volume = target, Source = source.Volume, Snapshot = BackupRequests.Snapshot(dto.Snapshot),
+            ForeignNamespace = source.Namespace == _ns ? "" : Namespaces.FromStored(source.Namespace),
+            IsForced = dto.Force == true,
             Settings = new()
             {
-                Repository = dto.Repository is null
-                    ? policyOwner.Policy.Settings.Repository
-                    : BackupAuthorization.Repository(manager, state, BackupRequests.Repository(dto.Repository)),
-                Command = command, MaxDowntime = BackupDefaults.MaxDowntime,
+                Repository = RepositoryOf(planner, source), Command = command, MaxDowntime = BackupDefaults.MaxDowntime,
                 CommandAccess = command.IsEmpty ? [] : BackupAuthorization.Command(manager, state, volumeOfCommandTask),
             },
         };
         BackupRequests.VolumeName(_ns, target); // throws if the name is invalid
-        return (run, taskToClone);
+        return run;
     }
 
-    /// <summary>Uses the backup policy's restore command, if there is one. Otherwise files are restored.</summary>
+    /// <summary>The repository's secrets are always those of the source's namespace.</summary>
+    private BackupRepository RepositoryOf(RestorePlanner planner, Source source)
+    {
+        var view = state.In(source.Namespace);
+        if (dto.Repository is not null)
+        {
+            source.Manager.Require(new(Verb.Create, BackupEndpoints.Kind), "the request names a repository");
+            return BackupAuthorization.Repository(source.Manager, view, BackupRequests.Repository(dto.Repository));
+        }
+        // The client suggests a name only for its argument, which is the target.
+        var hint = dto.From is null ? "" : new BackupCatalog(view).NameHint(source.Namespace, source.Volume);
+        return planner.PolicyForRepository(source.Namespace, source.Volume)?.Settings.Repository
+            ?? throw BackupSubject.NoPolicyError(dto.From ?? target, hint);
+    }
+
+    /// <summary>Uses a backup policy's restore command, if there is one. Otherwise files are restored.</summary>
     private BackupRun WithDefaultCommand(RestorePlanner planner, BackupRun run, ServiceTask? taskToClone)
     {
         // A restore may include the tasks' other volumes, so record which of those the caller may not restore.
         run = planner.WithPolicyCommand(planner.WithForbiddenVolumes(run, IsForbidden), taskToClone);
-        // The caller must be authorized to run the command, but it keeps the access of the policy's author.
-        if (!run.Settings.Command.IsEmpty)
-            BackupAuthorization.Command(manager, state, target);
-        return run;
+        if (run.Settings.Command.IsEmpty)
+            return run;
+        // The caller must be authorized to run the command, but it keeps the access of the policy's author. That
+        // access applies only in the author's namespace.
+        var access = BackupAuthorization.Command(manager, state, target);
+        return run.ForeignNamespace is "" ? run : run with { Settings = run.Settings with { CommandAccess = access } };
     }
 
     /// <summary>The caller needs access to the volume's tasks, because they may execute the restored files.</summary>
-    private void RequireAccessToTasksOf(string volume)
+    private void RequireAccessToTasksOf(ManagerContext inNamespace, string volume)
     {
-        foreach (var task in BackupCatalog.ActiveCopies(state, _ns, volume).SelectMany(_users.UsersOf))
-            ServicePrivileges.RequireTaskAccess(manager, state, task);
+        var view = state.In(inNamespace.Namespace);
+        var users = inNamespace.Namespace == _ns ? _users : new VolumeUsers(view);
+        foreach (var task in BackupCatalog.ActiveCopies(view, inNamespace.Namespace, volume).SelectMany(users.UsersOf))
+            ServicePrivileges.RequireTaskAccess(inNamespace, view, task);
     }
 
     private bool IsForbidden(string volume)
     {
         try
         {
-            RequireAccessToTasksOf(volume);
+            RequireAccessToTasksOf(manager, volume);
             return false;
         }
         catch (ApiException)
         {
             return true;
         }
+    }
+
+    /// <param name="Manager">has the caller's permissions in the source's namespace</param>
+    private sealed record Source(ManagerContext Manager, string Volume)
+    {
+        public string Namespace => Manager.Namespace;
     }
 }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
@@ -10,7 +11,8 @@ internal static class ClusterWrites
 {
     /// <returns>whether the unlock key has changed</returns>
     public static async Task<bool> UpdateAsync(
-        ManagerContext manager, ulong version, SwarmSpecDto spec, TokenRotation rotation, CancellationToken ct)
+        ManagerContext manager, ulong version, SwarmSpecDto spec, TokenRotation rotation, bool resumesSchedules,
+        CancellationToken ct)
     {
         var cluster = manager.Store.Current.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
         if (cluster.Meta.Version != version)
@@ -24,6 +26,8 @@ internal static class ClusterWrites
         TextChecks.RequireEffective(IneffectiveLabels.OfCluster(next.Spec.Labels, cluster.Spec.Labels));
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
+        if (resumesSchedules)
+            next = ScheduleHold.Resume(next, manager.Time.GetUtcNow());
         next = WithUnlockKey(next, rotation.UnlockKey, manager);
         if (!(await manager.ProposeAsync([Change.Update(WithJoinTokens(next, rotation, manager))], ct)).Accepted)
             throw ApiException.OutOfSequence();

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
@@ -27,6 +28,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
         var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
         var dto = ClusterMapper.ToDto(cluster, context.TlsInfo.Write(cluster), withTokens: true);
         dto.RootRotationPendingNodes = Wire.OrNull(CaWrites.PendingNodes(state));
+        dto.SchedulesHeld = ScheduleHold.IsActive(state) ? true : null;
         return Respond.JsonAsync(http, dto, WireJson.Default.SwarmDto);
     }
 
@@ -71,7 +73,8 @@ internal sealed class SwarmEndpoints(ApiContext context)
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.SwarmSpecDto);
         var rotation = new TokenRotation(
             http.Flag("rotateWorkerToken"), http.Flag("rotateManagerToken"), http.Flag("rotateManagerUnlockKey"));
-        if (await ClusterWrites.UpdateAsync(manager, version, spec, rotation, http.RequestAborted))
+        var resumesSchedules = http.Flag("resumeSchedules");
+        if (await ClusterWrites.UpdateAsync(manager, version, spec, rotation, resumesSchedules, http.RequestAborted))
             await context.Node.ApplyUnlockKeyAsync(http.RequestAborted);
         await Respond.EmptyAsync(http);
     }

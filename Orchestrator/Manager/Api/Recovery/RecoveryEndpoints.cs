@@ -47,6 +47,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
             Services = restored.Services,
             FormerManagers = restored.FormerManagers,
             AutoLock = restored.AutoLock,
+            SchedulesHeld = true,
             ForkedAt = restored.LastRestoredAt,
         };
         await Respond.JsonAsync(http, dto, WireJson.Default.RestoreResponseDto);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Jobs;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
@@ -18,7 +19,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     /// <summary>The loop must wake up regularly: backups become overdue, and runs expire, as time passes.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
 
-    private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
+    private static readonly TableSet Inputs = new(Table.Clusters, Table.BackupPolicies, Table.BackupRuns);
 
     private readonly WatchLoop _loop = new("backups", context.Store, context.Time, log);
     private readonly Dictionary<string, PhaseWorker> _workers = new(StringComparer.Ordinal);
@@ -64,6 +65,8 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         var policies = state.All(StoredKinds.BackupPolicies);
         if (policies.IsEmpty && state.All(StoredKinds.BackupRuns).IsEmpty)
             return null;
+        if (ScheduleHold.IsActive(state)) // the due times stay in the past
+            return MaxSleep;
         var remaining = policies.Values.Min(BackupScheduler.DueAt) - Now;
         return remaining < MaxSleep ? remaining : MaxSleep;
     }

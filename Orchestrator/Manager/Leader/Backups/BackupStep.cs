@@ -10,6 +10,9 @@ internal sealed class BackupStep(
 {
     private readonly StepPlan _plan = new(state, run) { Leader = context.Self };
 
+    /// <summary>By the namespace of the secrets.</summary>
+    private readonly Dictionary<string, RepositoryClient> _clients = new(StringComparer.Ordinal);
+
     /// <inheritdoc cref="RepositoryClient.Opened"/>
     public Func<KnownRepository, bool, CancellationToken, Task>? Opened { get; init; }
 
@@ -23,13 +26,11 @@ internal sealed class BackupStep(
         // A backup of the cluster state also covers the images that were pushed to nodes instead of a registry.
         var images = run.IsCluster ? new ImageBackups(context.Streams, context.Time, context.Self, state) : null;
         var warning = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
-        var client = CreateClient();
         foreach (var call in _plan.Calls()) // lazy: the plan reads each call's Result to choose the next call
         {
             if (call.MessagesToStore is { } messages)
                 await storeMessages(messages, ct);
-            var result = await client.RunAsync(
-                call.Repository, call.Request, (request, token) => SendAsync(call, request, token), ct);
+            var result = await ExecuteAsync(call, ct);
             call.Result = result with { Error = BackupWorker.Sanitize(result.Error) };
         }
         if (images is not null && run.Phase == BackupPhase.Pruning && _plan.Result.Error.Length == 0
@@ -41,11 +42,27 @@ internal sealed class BackupStep(
         return warning.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Sanitize(warning) };
     }
 
-    private RepositoryClient CreateClient()
+    private async Task<ResticResult> ExecuteAsync(StepCall call, CancellationToken ct)
+    {
+        var ns = call.NamespaceIn(run);
+        var client = _clients[ns] = _clients.GetValueOrDefault(ns) ?? CreateClient(ns);
+        ForeignRepositories.RequireSecrets(state, run, call);
+        try
+        {
+            return ForeignRepositories.Redact(run, call, await client.RunAsync(
+                call.Repository, call.Request, (request, token) => SendAsync(call, request, token), ct));
+        }
+        catch (StorageException e) when (call.SafetyDumpSettings is not null)
+        {
+            return new ResticResult { Error = e.Message }; // the plan decides whether the restore continues
+        }
+    }
+
+    private RepositoryClient CreateClient(string ns)
     {
         var node = run.NodeId ?? context.Self;
         var isPreparing = run.Phase == BackupPhase.Preparing;
-        return new(state, run.Namespace, node, new ResticExchange(context.Streams, context.Time).Sender(node))
+        return new(state, ns, node, new ResticExchange(context.Streams, context.Time).Sender(node))
         {
             AddsKey = isPreparing && !run.IsRestore, Opened = isPreparing ? Opened : null,
         };
@@ -53,23 +70,15 @@ internal sealed class BackupStep(
 
     private async Task<ResticResult> SendAsync(StepCall call, ResticStreamRequest request, CancellationToken ct)
     {
-        try
+        return await (request.Operation switch
         {
-            return await (request.Operation switch
-            {
-                ResticOperation.RestoreStream =>
-                    CommandOf(run.Settings).ImportAsync((sink, token) => Send(input: null, sink, token), ct),
-                ResticOperation.BackUpStream when run.IsCluster => Send(WriteClusterAsync, output: null, ct),
-                // A safety dump is taken before a restore, so that the restore can be undone. It has its own settings.
-                ResticOperation.BackUpStream => BackUpDumpAsync(CommandOf(call.SafetyDumpSettings ?? run.Settings)),
-                _ => Send(input: null, output: null, ct),
-            });
-        }
-        catch (StorageException e) when (call.SafetyDumpSettings is not null)
-        {
-            call.HasCommandFailed = true;
-            return new ResticResult { Error = e.Message }; // the restore proceeds without that dump
-        }
+            ResticOperation.RestoreStream =>
+                CommandOf(run.Settings).ImportAsync((sink, token) => Send(input: null, sink, token), ct),
+            ResticOperation.BackUpStream when run.IsCluster => Send(WriteClusterAsync, output: null, ct),
+            // A safety dump is taken before a restore, so that the restore can be undone. It has its own settings.
+            ResticOperation.BackUpStream => BackUpDumpAsync(CommandOf(call.SafetyDumpSettings ?? run.Settings)),
+            _ => Send(input: null, output: null, ct),
+        });
 
         async Task<ResticResult> BackUpDumpAsync(DumpCommand dump) =>
             dump.WithErrorOutput(await Send(dump.ExportAsync, output: null, ct));

@@ -25,6 +25,9 @@ internal static class AssignedVolumes
         }
         if (HostPathPins.Of(state, state.SpecOf(task)) is { } pin)
             assignment = MapMounts(assignment, mount => ProtectPinnedFolder(mount, pin, task, state));
+        if (DumpLoads.ReadOnlyPathsOf(state, task) is [_, ..] paths)
+            assignment = MapMounts(
+                assignment, mount => paths.Contains(mount.Source) ? mount with { ReadOnly = true } : mount);
         // A database that is loading a dump from a backup must get no traffic, so its host ports are not published.
         return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }

@@ -141,6 +141,10 @@ internal sealed class DataFaults(DataScenario scenario)
         var manager = new Node { Id = new NodeId("restored-manager") };
         var first = SoleManager.Of(old, manager);
         var backups = BackupScheduler.AfterClusterRestore(old, scenario.Now, Cluster.Ids.Next());
+        // The operator resumes the schedules at once, so that the scenario continues to take backups.
+        backups = backups.Select(change => change.Value is Core.Model.Cluster held
+            ? Change.Update(Control.Jobs.ScheduleHold.Resume(held, scenario.Now))
+            : change);
         first = first with { Changes = [.. first.Changes, .. backups] };
         scenario.Writes.ManagersReplaced();
         scenario.Availability.ManagersReplaced();
