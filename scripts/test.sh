@@ -65,6 +65,7 @@ install_prerequisites() {
     scripts/lab-cache oauth2-proxy
     local entry
     for entry in mongodb minio rabbitmq gitea django clients pitr; do scripts/lab-cache $entry || return; done
+    for entry in postgres mariadb mysql mongodb; do scripts/lab-cache server $entry || return; done
   fi
 }
 

@@ -2,7 +2,8 @@
 # Builds a stand-in for a public image from conda-forge's packages, busybox and this machine's C library. It follows
 # the public image's conventions as far as the Compose files of the tests use them. Called by scripts/lab-cache.
 #
-#   conda.sh NAME ARCHIVE     NAME is mongodb, minio, rabbitmq, gitea or django; ARCHIVE is for `docker load`
+#   conda.sh NAME ARCHIVE     NAME is mongodb, mysql, minio, rabbitmq, gitea or django; ARCHIVE is for
+#                             `docker load`
 set -euo pipefail
 name=$1 archive=$2
 work=$(mktemp -d)
@@ -29,7 +30,17 @@ add_packages() {
   micromamba create -qy -p "$root" --relocate-prefix /usr/local --override-channels -c conda-forge "$@"
   # Each lab host loads a copy, so large files that no test uses are left out.
   rm -rf "${root:?}"/{conda-meta,include,man,share/{doc,info,locale,man},lib/{perl5,*.a}}
-  rm -f "$root"/bin/{mongos,mongo{stat,top,files,import,export},bsondump}
+  rm -f "$root"/bin/{mongos,mongo{stat,top,files,import},bsondump}
+}
+
+add_mongo_shell() { # conda-forge has no mongosh. Its predecessor needs older libraries than the server.
+  local library target=$files/opt/shell
+  micromamba create -qy -p "$work/shell" --override-channels -c conda-forge mongodb=5.0.3
+  install -D "$work/shell/bin/mongo" "$target/bin/mongo"
+  for library in $(ldd "$work/shell/bin/mongo" | grep -oP "=> \K$work/\S+"); do
+    install -D "$library" "$target/lib/${library##*/}"
+  done
+  ln -s /opt/shell/bin/mongo "$files/usr/local/bin"
 }
 
 write_archive() { # write_archive IMAGE CONFIG: CONFIG is the image's "config" object
@@ -44,10 +55,15 @@ write_archive() { # write_archive IMAGE CONFIG: CONFIG is the image's "config" o
 
 add_base
 case $name in
-  mongodb) # conda-forge has no mongosh, so health checks use PyMongo
+  mongodb) # health checks use PyMongo
     add_packages mongodb=8.0.23 mongo-tools=100.13.0 python=3.13 pymongo=4.17.0
+    add_mongo_shell
     write_archive lab/mongodb:8 '{"Cmd":["mongod","--bind_ip_all"],"Volumes":{"/data/db":{}},
       "ExposedPorts":{"27017/tcp":{}}}' ;;
+  mysql) # the official image has bash as its sh, and GNU sed
+    add_packages mysql-server=8.4.2 mysql-client=8.4.2 bash=5.2.37 sed=4.9
+    ln -sf /usr/local/bin/bash "$files/bin/sh"
+    write_archive lab/mysql:8 '{"Cmd":["mysqld"]}' ;;
   minio)
     add_packages minio-server=2025.01.20.14.49.07 minio-client=2025.08.13.08.35.41
     write_archive lab/minio:2025 '{"Entrypoint":["minio"],"Env":["MINIO_UPDATE=off"],"ExposedPorts":{"9000/tcp":{}}}' ;;

@@ -79,7 +79,8 @@ internal sealed class DeclaredPolicyTests
     }
 
     [Test]
-    public async Task A_preset_is_shown_by_its_name_and_equals_that_of_the_flag([Values("postgres", "mariadb", "mongodb")] string preset)
+    public async Task A_preset_is_shown_by_its_name_and_equals_that_of_the_flag(
+        [Values("postgres", "mariadb", "mysql", "mongodb")] string preset)
     {
         await _cluster.OkAsync(Deploy, Compose(Basic));
         var declared = Compose($"{Basic}, dump: {preset}");
@@ -90,7 +91,7 @@ internal sealed class DeclaredPolicyTests
         Assert.That(Policies.Single().Settings.RestoreCommand, Is.Not.Empty);
     }
 
-    [TestCase($"{Basic}, dump: mysql", "expected one of postgres, mariadb, mongodb")]
+    [TestCase($"{Basic}, dump: oracle", "expected one of postgres, mariadb, mysql, mongodb")]
     [TestCase($"{Basic}, dump: postgres, command: dump", "dump replaces command")]
     [TestCase($"{Basic}, schedule: daily", "not a valid schedule")]
     [TestCase($"{Basic}, members: one", "requires a dump command")]

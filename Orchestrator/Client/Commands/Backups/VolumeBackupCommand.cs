@@ -42,7 +42,8 @@ internal static class VolumeBackupCommand
         Flag.Text("--schedule", "Cron expression, such as '30 2 * * *' or @daily; '' for manual backups only", "cron"),
         Flag.Text("--time-zone", "Time zone of the schedule (default UTC)", "zone"),
         Flag.Text("--consistency", "stop the tasks (default), run a dump command, or copy live", "stop|command|live"),
-        Flag.Text("--dump", "Dump and restore this database with the tools of its image", "postgres|mariadb|mongodb"),
+        Flag.Text(
+            "--dump", "Dump and restore this database with the tools of its image", string.Join('|', DumpPreset.Names)),
         Flag.Text("--command", "Dump command that runs in the task and writes to standard output", "command"),
         Flag.Text("--restore-command", "Command that reads a dump from standard input; '' removes it", "command"),
         Flag.Switch("--restore-test", "Prove the dumps of --dump by loading them into a container (default true)"),
