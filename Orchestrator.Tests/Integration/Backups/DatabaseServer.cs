@@ -116,11 +116,9 @@ internal sealed record DatabaseServer(
         """
         db.createCollection("invalid");
         db.adminCommand({ grantRolesToUser: "root", roles: ["__system"] });
-        var deep = {};
-        for (var n = 0; n < 185; n++) deep = { n: deep };
-        assert.commandWorked(db.adminCommand({ applyOps: [{ op: "i", ns: "shop.invalid", o: { _id: 1, n: deep } }] }));
+        assert.commandWorked(db.adminCommand({ applyOps: [{ op: "i", ns: "shop.invalid", o: { _id: [1] } }] }));
         """,
-        "nesting");
+        "cannot be of type array");
 
     /// <summary>Its client finds the primary under the member's name, as an application does.</summary>
     public static DatabaseServer MongoDbReplicaSet { get; } = MongoDb with
