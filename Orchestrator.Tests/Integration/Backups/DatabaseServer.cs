@@ -1,7 +1,8 @@
 namespace Orchestrator.Tests.Integration.Backups;
 
-/// <summary>A real database server for the service <c>db</c>, with data that a dump preset must bring back.</summary>
-/// <param name="Preset">also the name of the image for <c>lab-cache server</c></param>
+/// <summary>A real database server with the DNS name <c>db</c>, and data that a dump preset must bring back.</summary>
+/// <param name="Name">of the service, and of its volume, network and config</param>
+/// <param name="Directory">where the volume is mounted</param>
 /// <param name="Service">the arguments of <c>service create</c>; they name another server wherever a tool would obey
 /// </param>
 /// <param name="Client">runs a script from its standard input as the administrator</param>
@@ -9,13 +10,14 @@ namespace Orchestrator.Tests.Integration.Backups;
 /// <param name="Damage">deletes rows</param>
 /// <param name="Fault">adds something that a dump saves, and that no server loads</param>
 /// <param name="FaultError">a part of the loader's error</param>
+/// <param name="Repair">removes the fault</param>
 internal sealed record DatabaseServer(
-    string Preset, string Service, string Client, string Data, string Check, string Damage, string Fault,
-    string FaultError)
+    string Name, string Directory, string Service, string Client, string Data, string Check, string Damage,
+    string Fault, string FaultError, string Repair)
 {
     private const string Health = "--health-interval 2s --health-timeout 30s --health-start-period 5m --health-cmd";
 
-    private const string Mongo = $"--mount src=data,dst=/data/db {Health} 'netstat -ltn | grep 0.0.0.0:27017' "
+    private const string Mongo = $"{Health} 'netstat -ltn | grep 0.0.0.0:27017' "
         + "-e MONGO_INITDB_ROOT_USERNAME=root -e MONGO_INITDB_ROOT_PASSWORD_FILE=/run/secrets/pw "
         + "--secret source=key,mode=0400 lab/mongo:server mongod --wiredTigerCacheSizeGB 0.25";
 
@@ -23,10 +25,9 @@ internal sealed record DatabaseServer(
     public string InitScript { get; init; } = "select 1;";
 
     public static DatabaseServer Postgres { get; } = new(
-        "postgres",
-        $"--mount src=data,dst=/var/lib/postgresql/data {Health} 'pg_isready -h 127.0.0.1' -e PGHOST=elsewhere "
-        + "-e POSTGRES_PASSWORD_FILE=/run/secrets/pw --config source=init,target=/docker-entrypoint-initdb.d/init.sql "
-        + "lab/postgres:server postgres",
+        "postgres", "/var/lib/postgresql/data",
+        $"{Health} 'pg_isready -h 127.0.0.1' -e PGHOST=elsewhere "
+        + "-e POSTGRES_PASSWORD_FILE=/run/secrets/pw lab/postgres:server postgres",
         "psql -h /run/postgresql -U postgres -v ON_ERROR_STOP=1",
         """
         create role report login password 'report';
@@ -47,10 +48,11 @@ internal sealed record DatabaseServer(
         insert into checked values (1);
         create or replace function valid(int) returns bool return false;
         """,
-        "violates check constraint");
+        "violates check constraint", "drop table checked;");
 
     public static DatabaseServer PostGis { get; } = Postgres with
     {
+        Name = "postgis",
         InitScript = """
             create database template_postgis is_template true;
             create extension postgis;
@@ -70,6 +72,7 @@ internal sealed record DatabaseServer(
 
     public static DatabaseServer Timescale { get; } = Postgres with
     {
+        Name = "timescale",
         Service = $"{Postgres.Service} -c shared_preload_libraries=timescaledb -c timescaledb.telemetry_level=off",
         InitScript = "create extension timescaledb;\n\\connect template1\ncreate extension timescaledb;",
         Data = """
@@ -86,6 +89,7 @@ internal sealed record DatabaseServer(
 
     public static DatabaseServer PgCron { get; } = Postgres with
     {
+        Name = "cron",
         Service = $"{Postgres.Service} -c shared_preload_libraries=pg_cron",
         InitScript = "create extension pg_cron;",
         Data = """
@@ -103,7 +107,7 @@ internal sealed record DatabaseServer(
     public static DatabaseServer MySql { get; } = MySqlLike("mysql", "MYSQL", "mysql");
 
     public static DatabaseServer MongoDb { get; } = new(
-        "mongodb", Mongo,
+        "mongodb", "/data/db", Mongo,
         """sh -c 'mongo --quiet -u root -p long-password --authenticationDatabase admin shop --eval "$(cat)"'""",
         """
         for (var n = 0; n < 100; n++) db.orders.insertOne({ n: n });
@@ -117,12 +121,14 @@ internal sealed record DatabaseServer(
         db.createCollection("invalid");
         db.adminCommand({ grantRolesToUser: "root", roles: ["__system"] });
         assert.commandWorked(db.adminCommand({ applyOps: [{ op: "i", ns: "shop.invalid", o: { _id: [1] } }] }));
+        db.adminCommand({ revokeRolesFromUser: "root", roles: ["__system"] });
         """,
-        "cannot be of type array");
+        "cannot be of type array", "db.invalid.drop();");
 
     /// <summary>Its client finds the primary under the member's name, as an application does.</summary>
     public static DatabaseServer MongoDbReplicaSet { get; } = MongoDb with
     {
+        Name = "member",
         Service = $"{Mongo} --replSet rs0 --keyFile /run/secrets/key",
         Data = """
             assert.commandWorked(rs.initiate({ _id: "rs0", members: [{ _id: 0, host: "db:27017" }] }));
@@ -136,8 +142,8 @@ internal sealed record DatabaseServer(
     /// <summary>The row of zeros exceeds the packet limit when it is escaped. The views need their definer's account.
     /// </summary>
     private static DatabaseServer MySqlLike(string preset, string prefix, string client) => new(
-        preset,
-        $"--mount src=data,dst=/var/lib/mysql {Health} 'grep -q \":0CEA 0*:0000 0A\" /proc/net/tcp /proc/net/tcp6' "
+        preset, "/var/lib/mysql",
+        $"{Health} 'grep -q \":0CEA 0*:0000 0A\" /proc/net/tcp /proc/net/tcp6' "
         + $"-e {prefix}_DATABASE=shop -e {prefix}_USER=app -e {prefix}_PASSWORD_FILE=/run/secrets/pw "
         + $"-e {prefix}_ROOT_PASSWORD_FILE=/run/secrets/pw -e {prefix}_HOST=elsewhere lab/{preset}:server "
         + $"{preset}d --max-allowed-packet=16M",
@@ -157,5 +163,5 @@ internal sealed record DatabaseServer(
         "delete from orders;",
         "set innodb_strict_mode = 0; create table wide ("
         + string.Join(", ", Enumerable.Range(1, 20).Select(n => $"c{n} text")) + ") row_format = compact;",
-        "Row size too large");
+        "Row size too large", "drop table wide;");
 }

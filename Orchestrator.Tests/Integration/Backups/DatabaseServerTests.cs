@@ -1,99 +1,116 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Backups;
 
 /// <summary>The dump presets against real servers, which initialize themselves as their official images do.</summary>
+/// <remarks>The servers of one preset share a lab, because loading their image takes longer than any step.</remarks>
 [Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class DatabaseServerTests : ManualTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
-
-    private static readonly Dictionary<string, DatabaseServer> Servers = new()
-    {
-        ["postgres"] = DatabaseServer.Postgres, ["postgis"] = DatabaseServer.PostGis,
-        ["timescaledb"] = DatabaseServer.Timescale, ["pg_cron"] = DatabaseServer.PgCron,
-        ["mariadb"] = DatabaseServer.MariaDb, ["mysql"] = DatabaseServer.MySql,
-        ["mongodb"] = DatabaseServer.MongoDb, ["replica-set"] = DatabaseServer.MongoDbReplicaSet,
-    };
-
-    private DatabaseServer _server = null!;
-
-    private static IEnumerable<string> Names => Servers.Keys;
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
 
     [Test]
-    public async Task Rows_and_accounts_return_after_a_lost_host([ValueSource(nameof(Names))] string name)
-    {
-        await StartAsync(name, hosts: 2);
-        if (_server.Preset != "mysql") // the previous release lacks this preset
-            await RestoreReleasedDumpAsync();
-        await RunAsync($"swarmnet volume backup --dump {_server.Preset} data");
-        await RunLongAsync("swarmnet volume backup data");
+    public Task PostgreSQL_is_proven_and_restored() =>
+        ProveAsync(DatabaseServer.Postgres, DatabaseServer.PostGis, DatabaseServer.Timescale, DatabaseServer.PgCron);
 
+    [Test]
+    public Task MariaDB_is_proven_and_restored() => ProveAsync(DatabaseServer.MariaDb);
+
+    [Test]
+    public Task MySQL_is_proven_and_restored() => ProveAsync(DatabaseServer.MySql);
+
+    [Test]
+    public Task MongoDB_is_proven_and_restored() =>
+        ProveAsync(DatabaseServer.MongoDb, DatabaseServer.MongoDbReplicaSet);
+
+    /// <param name="servers">the first has the name of the preset</param>
+    private async Task ProveAsync(params DatabaseServer[] servers)
+    {
+        var (first, preset) = (servers[0], servers[0].Name);
+        await StartHostsAsync(preset);
+        await Task.WhenAll(servers.Select(server => StartAsync(server, preset)));
+
+        await ExecuteAsync(first, first.Fault);
+        await Task.WhenAll(servers.Select(BackUpAsync));
+        await AwaitRestoreTestAsync(first, "test failed");
+        await AwaitAsync("swarmnet doctor", $"(?s)the dump of volume {preset} cannot be restored.*{first.FaultError}");
+        await ExecuteAsync(first, first.Repair);
+        await BackUpAsync(first);
+        foreach (var server in servers)
+            await AwaitRestoreTestAsync(server, @"Last restore: [\w ]+ ago\s*$");
+
+        if (preset != "mysql") // the previous release lacks this preset
+            await Task.WhenAll(servers.Select(server => RestoreReleasedDumpAsync(server, preset)));
+
+        await Task.WhenAll(servers.Select(BackUpAsync));
         await RunAsync("swarmnet node update --availability active host1");
         await Lab.Cut(2);
         await Cluster.WaitNodeAsync(2, "down");
         await RunLongAsync("swarmnet node replace --force host2");
-        await AwaitDataAsync();
+        await Task.WhenAll(servers.Select(AwaitDataAsync));
     }
 
-    [Test]
-    public async Task A_dump_that_cannot_be_loaded_fails_its_restore(
-        [Values("postgres", "mariadb", "mysql", "mongodb")] string name)
+    /// <summary>Only host 2 accepts tasks.</summary>
+    private async Task StartHostsAsync(string preset)
     {
-        await StartAsync(name, hosts: 1);
-        await ExecuteAsync(_server.Fault);
-        await RunAsync($"swarmnet volume backup --dump {_server.Preset} data");
-        await RunLongAsync("swarmnet volume backup data");
-
-        Assert.That(
-            await RunLongAsync("! swarmnet volume restore --from data spare 2>&1"), Does.Contain(_server.FaultError));
-    }
-
-    /// <summary>Runs the server on the last host, with its data and a policy that still copies files.</summary>
-    private async Task StartAsync(string name, int hosts)
-    {
-        _server = Servers[name];
-        var cache = new ProcessStartInfo($"{Programs.RepositoryRoot}/scripts/lab-cache", ["server", _server.Preset]);
+        var cache = new ProcessStartInfo($"{Programs.RepositoryRoot}/scripts/lab-cache", ["server", preset]);
         var archive = (await Programs.RunAsync(cache, Patience)).Succeeded();
-        await StartClusterAsync(hosts, overlay2Hosts: [.. Enumerable.Range(1, hosts)]);
-        for (var host = 1; host <= hosts; host++)
-            await RunLongAsync($"docker -H unix://{Lab.Socket(host)} load -qi {archive}");
-        if (hosts > 1)
-            await RunAsync("swarmnet node update --availability pause host1");
-        await RunLongAsync($"""
+        await StartClusterAsync(hosts: 2, overlay2Hosts: [1, 2]);
+        await Task.WhenAll(Enumerable.Range(1, 2)
+            .Select(host => RunLongAsync($"docker -H unix://{Lab.Socket(host)} load -qi {archive}")));
+        await RunAsync("""
+            swarmnet node update --availability pause host1
             printf long-password | swarmnet secret create pw -
             printf replicasetkey | swarmnet secret create key -
-            swarmnet config create init - <<<{ShellWords.Quote(_server.InitScript)}
-            swarmnet network create -d overlay net
-            {Create} --name db --network net --init --pull missing --secret pw {_server.Service}
-            swarmnet volume backup --repository {Repository} --password-secret pw data
             """);
-        await ExecuteAsync(_server.Data);
-        await AwaitDataAsync();
+    }
+
+    private async Task StartAsync(DatabaseServer server, string preset)
+    {
+        var name = server.Name;
+        await RunLongAsync($"""
+            swarmnet config create {name} - <<<{ShellWords.Quote(server.InitScript)}
+            swarmnet network create -d overlay {name}
+            {Create} --name {name} --network name={name},alias=db --init --pull missing --secret pw \
+              --config source={name},target=/docker-entrypoint-initdb.d/init.sql \
+              --mount src={name},dst={server.Directory} {server.Service}
+            swarmnet volume backup --repository {Repository}/{name} --password-secret pw --dump {preset} {name}
+            """);
+        await ExecuteAsync(server, server.Data);
+        await AwaitDataAsync(server);
     }
 
     /// <summary>Restores a dump of the previous release's preset over damaged data.</summary>
-    private async Task RestoreReleasedDumpAsync()
+    private async Task RestoreReleasedDumpAsync(DatabaseServer server, string preset)
     {
-        var words = ReleasedDumps.Of(_server.Preset)["Command"]!.AsArray().Select(word => ShellWords.Quote($"{word}"));
-        var command = $"env -u PGHOST -u MARIADB_HOST {string.Join(' ', words)}";
+        var words = ReleasedDumps.Of(preset)["Command"]!.AsArray().Select(word => word!.GetValue<string>());
+        var command = $"env -u PGHOST -u MARIADB_HOST {string.Join(' ', words.Select(ShellWords.Quote))}";
         await RunLongAsync($"""
-            swarmnet volume backup --command {ShellWords.Quote(command)} data
-            swarmnet volume backup data
-            swarmnet volume backup --dump {_server.Preset} data
+            swarmnet volume backup --command {ShellWords.Quote(command)} {server.Name}
+            swarmnet volume backup {server.Name}
+            swarmnet volume backup --dump {preset} --restore-test=false {server.Name}
             """);
-        await ExecuteAsync(_server.Damage);
-        Assert.That(await RunAsync($"swarmnet exec db {_server.Check}"), Is.Not.EqualTo("100"));
-        await RunLongAsync("swarmnet volume restore data");
-        await AwaitDataAsync();
+        await ExecuteAsync(server, server.Damage);
+        Assert.That(await RunAsync($"swarmnet exec {server.Name} {server.Check}"), Is.Not.EqualTo("100"));
+        await RunLongAsync($"swarmnet volume restore {server.Name}");
+        await AwaitDataAsync(server);
     }
 
-    private Task<string> ExecuteAsync(string script) =>
-        RunAsync($"swarmnet exec -i db {_server.Client} <<<{ShellWords.Quote(script)}");
+    private Task<string> BackUpAsync(DatabaseServer server) => RunLongAsync($"swarmnet volume backup {server.Name}");
 
-    private Task AwaitDataAsync() => AwaitAsync($"swarmnet exec db {_server.Check}", "^100$");
+    private Task<string> ExecuteAsync(DatabaseServer server, string script) =>
+        RunAsync($"swarmnet exec -i {server.Name} {server.Client} <<<{ShellWords.Quote(script)}");
+
+    private Task AwaitDataAsync(DatabaseServer server) =>
+        AwaitAsync($"swarmnet exec {server.Name} {server.Check}", "^100$");
+
+    private async Task AwaitRestoreTestAsync(DatabaseServer server, string pattern) => await Eventually.Get(
+        $"the restore test of {server.Name}",
+        () => TryAsync($"swarmnet volume backup --show {server.Name} | grep '^Last restore'"),
+        result => Regex.IsMatch(result.Output, pattern), Patience, pauseMs: 2000);
 
     /// <summary>For the steps that load an image or initialize a database.</summary>
     private async Task<string> RunLongAsync(string script)
