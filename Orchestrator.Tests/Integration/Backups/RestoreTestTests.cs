@@ -13,7 +13,7 @@ internal sealed class RestoreTestTests : ManualTests
     /// <summary>Shell scripts stand in for PostgreSQL. $SERVER and $LOAD run only in the test, which has no network.</summary>
     private const string FakeImage = """
         docker run --name base busybox:local sh -ec '
-          printf "#!/bin/sh\n[ -e /listens ] && seq 2000\n" >/bin/pg_dumpall
+          printf "#!/bin/sh\n[ -e /listens ] || exit; echo header; [ ! -e /sys/class/net/eth0 ] || seq 2000\n" >/bin/pg_dumpall
           printf "#!/bin/sh\neval \"\$LOAD\"; cat >/dev/null\n" >/bin/psql
           printf "#!/bin/sh\n[ -e /sys/class/net/eth0 ] || eval \"\$SERVER\"; touch /listens; exec httpd -f -p 5432\n" >/bin/server
           chmod +x /bin/pg_dumpall /bin/psql /bin/server'
@@ -100,7 +100,16 @@ internal sealed class RestoreTestTests : ManualTests
         await RunAsync("swarmnet volume backup data");
         await RunAsync($"for pack in $(find {Repository}/data -type f -size +1k); do chmod +w $pack; shred -n1 -x $pack; done");
 
-        await AwaitAsync(Status, "test failed");
+        await AwaitAsync(Status, "test failed: (?!.*still empty)");
+    }
+
+    [Test, Category("Long")]
+    public async Task A_loader_that_skips_the_data_is_a_problem()
+    {
+        await StartFakeAsync("-e LOAD=true");
+        await RunAsync("swarmnet volume backup data");
+
+        await AwaitAsync(Status, "test failed: .* still empty");
     }
 
     private async Task StartFakeAsync(string options)

@@ -12,6 +12,12 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
     /// <summary>A preset's restore command exits with this code (EX_TEMPFAIL) if the server needs its peers.</summary>
     private const int NeedsPeersCode = 75;
 
+    /// <summary>Two dumps of the same data may differ by this much, as in a timestamp.</summary>
+    private const int NoiseBytes = 64;
+
+    /// <summary>A dump that exceeds that of an empty server by this much has data of its own.</summary>
+    private const int MinDataBytes = 4096;
+
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>Limits one probe, and all probes of a server that listens. Some servers respond only after the restore
@@ -22,8 +28,10 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
     private static readonly TimeSpan ReportDelay = TestServerStreamRequest.PollInterval * 4;
 
     private readonly DumpPreset _preset = DumpPreset.Find(dump.Policy.Settings.PresetName()!)!;
-    private bool _hasResponded;
+    private DumpSize? _emptySize;
     private string _probeError = "";
+
+    private bool HasResponded => _emptySize is not null;
 
     /// <summary>The source's task, with the ID and the node of the server.</summary>
     public required ServiceTask Target { get; init; }
@@ -53,7 +61,9 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
             await Task.Delay(ReportDelay, context.Time, deadline.Token);
             if (command.ExitCode == NeedsPeersCode)
                 return new(TestOutcome.NotProven, error);
-            return _hasResponded || await ProbeAsync(deadline.Token) ? Failed(error) : NotStarted(error);
+            return HasResponded || await ProbeAsync(enoughBytes: 0, deadline.Token) is not null
+                ? Failed(error)
+                : NotStarted(error);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -61,7 +71,7 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
             return end.State switch
             {
                 TestServerState.Interrupted => new(TestOutcome.Postponed, end.Message),
-                TestServerState.Exited when _hasResponded => Failed($"{end.Message}; {error}".TrimEnd(';', ' ')),
+                TestServerState.Exited when HasResponded => Failed($"{end.Message}; {error}".TrimEnd(';', ' ')),
                 TestServerState.Exited => NotStarted(end.Message),
                 _ => new(TestOutcome.NotProven, $"the load took over {BackupPlanner.PhaseTimeout.TotalHours:0} h"),
             };
@@ -85,32 +95,43 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
             await Task.Delay(TestServerStreamRequest.PollInterval / 4, context.Time, ct);
         }
         start = context.Time.GetTimestamp();
-        while (!(_hasResponded = await ProbeAsync(ct)) && server.Report.State != TestServerState.Idle
-            && context.Time.GetElapsedTime(start) < ProbeTimeout)
+        while ((_emptySize = await ProbeAsync(long.MaxValue, ct)) is null
+            && server.Report.State != TestServerState.Idle && context.Time.GetElapsedTime(start) < ProbeTimeout)
             await Task.Delay(TestServerStreamRequest.PollInterval, context.Time, ct);
-        return _hasResponded || server.Report.State != TestServerState.Idle;
+        return HasResponded || server.Report.State != TestServerState.Idle;
     }
 
-    /// <returns>whether the dump command succeeds, or is still writing when its time is over</returns>
-    private async Task<bool> ProbeAsync(CancellationToken ct)
+    /// <summary>Runs the dump command until it ends or has written enough.</summary>
+    /// <returns>the size of its output; null if it failed, or wrote nothing in time</returns>
+    private async Task<DumpSize?> ProbeAsync(long enoughBytes, CancellationToken ct)
     {
-        using var deadline = new Deadline(ProbeTimeout, context.Time, ct);
-        var hasOutput = false;
+        using var enough = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var deadline = new Deadline(ProbeTimeout, context.Time, enough.Token);
+        var bytes = 0L;
         try
         {
-            await CommandOf(_preset.Command).ExportAsync((_, _) => Task.FromResult(hasOutput = true), deadline.Token);
-            return true;
+            await CommandOf(_preset.Command).ExportAsync(
+                (data, _) => (bytes += data.Length) > enoughBytes ? enough.CancelAsync() : Task.CompletedTask,
+                deadline.Token);
+            return new(bytes, IsComplete: true);
         }
         catch (StorageException e)
         {
             _probeError = e.Message;
-            return false;
+            return null;
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return hasOutput;
+            return bytes > 0 ? new(bytes, IsComplete: false) : null;
         }
     }
+
+    /// <summary>A loader may exit with 0 although it has skipped the data. Less data than in the dump is no fault,
+    /// because the server may delete expired rows at once.</summary>
+    private async Task<bool> IsStillEmptyAsync(CancellationToken ct) =>
+        _emptySize is { IsComplete: true, Bytes: var empty } && dump.Backup.BytesDone > empty + MinDataBytes
+        && await ProbeAsync(empty + NoiseBytes, ct) is { IsComplete: true } loaded
+        && loaded.Bytes <= empty + NoiseBytes;
 
     /// <exception cref="StorageException">the restore command has failed</exception>
     private async Task<TestResult> LoadAsync(DumpCommand command, CancellationToken ct)
@@ -118,7 +139,9 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
         var loaded = await command.ImportAsync(
             (sink, token) => ReadAsync(ResticOperation.RestoreStream, sink, token), ct);
         if (loaded.Error.Length == 0)
-            return new(TestOutcome.Proven);
+            return await IsStillEmptyAsync(ct)
+                ? Failed("the command exited with 0, but the database is still empty")
+                : new(TestOutcome.Proven);
         // Only a snapshot that the repository lists, and that is unreadable again, is damaged.
         var listed = await ReadAsync(ResticOperation.List, output: null, ct);
         return !listed.Snapshots.IsEmpty
@@ -150,4 +173,6 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
     }
 
     private DumpCommand CommandOf(ImmutableArray<string> command) => new(context.Streams, state, Target, command);
+
+    private readonly record struct DumpSize(long Bytes, bool IsComplete);
 }
