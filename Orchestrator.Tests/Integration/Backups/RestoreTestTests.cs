@@ -13,10 +13,10 @@ internal sealed class RestoreTestTests : ManualTests
     /// <summary>Shell scripts stand in for PostgreSQL. $SERVER and $LOAD run only in the test, which has no network.</summary>
     private const string FakeImage = """
         docker run --name base busybox:local sh -ec '
-          printf "#!/bin/sh\n[ -e /listens ] || exit; echo header; [ ! -e /sys/class/net/eth0 ] || seq 2000\n" >/bin/pg_dumpall
+          printf "#!/bin/sh\n[ -e /tmp/listens ] || exit; echo header; [ ! -e /sys/class/net/eth0 ] || seq 2000; cat /data/rows 2>/dev/null || true\n" >/bin/pg_dumpall
           printf "#!/bin/sh\neval \"\$LOAD\"; cat >/dev/null\n" >/bin/psql
-          printf "#!/bin/sh\n[ -e /sys/class/net/eth0 ] || eval \"\$SERVER\"; touch /listens; exec httpd -f -p 5432\n" >/bin/server
-          chmod +x /bin/pg_dumpall /bin/psql /bin/server'
+          printf "#!/bin/sh\n[ -e /sys/class/net/eth0 ] || eval \"\$SERVER\"; touch /tmp/listens; exec httpd -f -p 5432\n" >/bin/server
+          mkdir -p /tmp; chmod 1777 /tmp; chmod +x /bin/pg_dumpall /bin/psql /bin/server'
         docker commit --change 'CMD ["server"]' --change 'VOLUME /extra' base fake:local; docker rm base
         """;
 
@@ -65,6 +65,7 @@ internal sealed class RestoreTestTests : ManualTests
     [TestCase("-e SERVER='echo waiting on etcd; sleep 999'", "does not start in isolation: waiting on etcd")]
     [TestCase("-e SERVER='httpd -f -p 8008' -e LOAD='exit 2'", "does not start in isolation: the command exited with code 2")]
     [TestCase("-e LOAD='echo needs its peers >&2; exit 75'", "needs its peers")]
+    [TestCase("-e LOAD='nc 192.0.2.1 5432 || exit'", "the load needs a network")]
     public async Task A_server_that_cannot_work_alone_is_not_proven_and_no_problem(string options, string reason)
     {
         await StartFakeAsync(options);
@@ -110,6 +111,24 @@ internal sealed class RestoreTestTests : ManualTests
         await RunAsync("swarmnet volume backup data");
 
         await AwaitAsync(Status, "test failed: .* still empty");
+    }
+
+    [Test, Category("Long")]
+    public async Task A_deleted_snapshot_is_a_problem()
+    {
+        await StartFakeAsync("-e SERVER='sleep 10'");
+        await RunAsync($"swarmnet volume backup data; rm -f {Repository}/snapshots/*");
+
+        await AwaitAsync(Status, "test failed: .* no longer has it");
+    }
+
+    [Test, Category("Long")]
+    public async Task A_server_without_root_can_write_to_its_volume_through_its_group()
+    {
+        await StartFakeAsync("--user 999 --label swarmnet.fs-group=999 -e LOAD='seq 2000 >/data/rows || exit'");
+        await RunAsync("swarmnet volume backup data");
+
+        await AwaitAsync(Status, Proven);
     }
 
     private async Task StartFakeAsync(string options)

@@ -90,6 +90,29 @@ internal sealed class RestoreTestScheduleTests
     }
 
     [Test]
+    public void A_failure_does_not_outlive_its_image_if_the_new_one_cannot_be_tested()
+    {
+        BackUp();
+        Test(TestOutcome.Failed, "error");
+        ChangeContainer(container => container with { Image = "patroni" });
+        Test(TestOutcome.NotProven, "waiting on etcd");
+        Assert.That(Problems, Is.Empty);
+    }
+
+    [Test]
+    public void A_repeated_test_lets_the_backups_that_were_queued_with_its_dump_prune_first()
+    {
+        BackUp();
+        Test(TestOutcome.Failed, "error");
+        var queuedAt = BackUp().Meta.CreatedAt;
+        var other = _rig.Queue("data", run => run with { Volume = "", Meta = ObjectMeta.New(queuedAt) });
+        Assert.That(Next, Is.Null);
+
+        Plane.Apply(Change.Delete(_rig.Runs.Single(run => run.Id == other)));
+        Assert.That(Next, Is.Not.Null);
+    }
+
+    [Test]
     public void A_server_that_needs_its_peers_is_no_problem_and_is_tested_again_after_a_change()
     {
         BackUp();

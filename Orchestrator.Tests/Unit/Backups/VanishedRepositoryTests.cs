@@ -35,6 +35,22 @@ internal sealed class VanishedRepositoryTests
         Assert.That(_rig.Snapshots, Has.Count.EqualTo(2));
     }
 
+    [Test]
+    public void A_repository_beneath_an_unmounted_share_takes_no_backup_until_it_is_accepted()
+    {
+        _rig.SetPolicy("data");
+        _rig.HasRepository = true;
+        var onShare = _rig.BackUp("data");
+        _rig.Cluster.Plane.Apply(Change.Update(onShare with { IsOnNetworkStorage = true }));
+        Remember("/backups", "a", isShared: true);
+        _rig.Cluster.Plane.Advance(TimeSpan.FromDays(1));
+
+        Assert.That(_rig.BackUp("data").Error, Does.Contain("no longer on a network file system").And.EndWith("--accept data"));
+        Assert.That(_rig.BackUp("data", accepts: true).Error, Is.Empty);
+        _rig.Cluster.Plane.Advance(TimeSpan.FromDays(1));
+        Assert.That(_rig.BackUp("data").Error, Is.Empty);
+    }
+
     [TestCase("a", ExpectedResult = true)]
     [TestCase("b", ExpectedResult = false)]
     public bool The_folder_of_the_cluster_state_is_required_only_on_a_leader_that_has_used_it(string leader)

@@ -123,6 +123,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             var call = new StepCall(repository, request with { RequiresRepository = mustExist });
             yield return call;
             var result = mustExist && call.Result.IsRepositoryMissing ? VanishedError(member) : call.Result;
+            if (mustExist && IsBeneathShare(member, result))
+                result = UnmountedError(member);
             var needsSnapshot = run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0;
             if (needsSnapshot && !result.Snapshots.Any(item => SnapshotNames.BelongsTo(item, run)))
             {
@@ -137,6 +139,19 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
                 yield break;
         }
     }
+
+    /// <summary>The mount point of a share may have a repository of its own, which would take the backups.</summary>
+    private bool IsBeneathShare(BackupRun member, ResticResult listing) =>
+        listing is { Error: "", IsOnNetworkStorage: false }
+        && _catalog.LastSuccessOf(member.Namespace, member.Volume) is { IsOnNetworkStorage: true } last
+        && last.NodeId is not null && last.NodeId == run.NodeId && RunQueue.SharesRepository(member, last);
+
+    private static ResticResult UnmountedError(BackupRun member) => new()
+    {
+        Error = $"{member.Settings.Repository.Location} is no longer on a network file system: mount its share. To use "
+            + "the repository on the node's own disk, run swarmnet volume backup --accept "
+            + BackupCatalog.Arguments(member.Namespace, member.Volume),
+    };
 
     private static ResticResult VanishedError(BackupRun member) => new()
     {

@@ -50,6 +50,11 @@ public static class IsolatedTemplates
         };
     }
 
+    /// <summary>Whether an init container may give the server files that the test lacks, such as extensions.</summary>
+    public static bool LacksPreparedFiles(TaskTemplate source) => source.PodContainers()
+        .Where(other => other.Kind == PodContainerKind.Init).SelectMany(init => init.Container.Mounts)
+        .Any(mount => mount.IsScratch() && source.Container.Mounts.Any(own => own.Source == mount.Source));
+
     /// <summary>Whether the server mounts files that only the source's node is known to have.</summary>
     internal static bool ReadsHostFiles(TaskTemplate isolated) =>
         isolated.Container.Mounts.Any(mount => mount.Source.Length > 0);
@@ -61,6 +66,13 @@ public static class IsolatedTemplates
             mount with { ReadOnly = mount.ReadOnly || TemporaryServices.LooksLikeConfiguration(mount) },
         { ReadOnly: true, Source.Length: > 0 } when VolumeDrivers.IsLocal(mount.Volume?.Driver) && !mount.IsScratch()
             && !Volumes.VolumeMounts.IsPerTask(mount) => mount,
-        _ => new() { Type = mount.Target == SharedMemory ? MountType.Tmpfs : MountType.Volume, Target = mount.Target },
+        { Target: SharedMemory } => new() { Type = MountType.Tmpfs, Target = mount.Target },
+        _ => new()
+        {
+            Type = MountType.Volume, Target = mount.Target,
+            Volume = ContainerOptions.IsWorldWritable(mount) || mount.IsScratch()
+                ? new() { Labels = StringMap.Empty.Add(ContainerOptions.WorldWritableLabel, "true") }
+                : null,
+        },
     };
 }

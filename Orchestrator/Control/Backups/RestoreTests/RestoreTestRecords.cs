@@ -51,7 +51,10 @@ public static class RestoreTestRecords
         {
             TestOutcome.Proven => concluded with { WorkedAt = now, Error = "" },
             TestOutcome.Failed => concluded with { Error = result.Message },
-            TestOutcome.NotProven => concluded with { Obstacle = result.Message },
+            TestOutcome.NotProven => concluded with
+            {
+                Obstacle = result.Message, Error = running.Subject == dump.Subject ? running.Error : "",
+            },
             TestOutcome.Postponed => Postponed(running, result.Message),
             TestOutcome.Cancelled => running,
         };

@@ -18,7 +18,7 @@ public static class RestoreTestSchedule
             return null;
         return catalog.Policies.Where(TestedDump.IsTested)
             .SelectMany(catalog.VolumesOf, (policy, volume) => TestedDump.Find(state, catalog, policy, volume))
-            .OfType<TestedDump>().Where(dump => IsDue(dump, now) && !IsPruning(state, dump))
+            .OfType<TestedDump>().Where(dump => IsDue(dump, now) && !MustAwaitBackups(state, dump))
             .MinBy(dump => dump.Record.AttemptedAt);
     }
 
@@ -57,6 +57,11 @@ public static class RestoreTestSchedule
     private static bool IsRestoring(StateSnapshot state) =>
         state.All(StoredKinds.BackupRuns).Values.Any(run => run is { IsRestore: true, IsFinished: false });
 
-    private static bool IsPruning(StateSnapshot state, TestedDump dump) => state.All(StoredKinds.BackupRuns).Values
-        .Any(run => run.Phase == BackupPhase.Pruning && RunQueue.SharesRepository(run, dump.Backup));
+    /// <summary>A failed test is repeated after each backup. It must not keep the backups that were queued with that
+    /// one from ever pruning.</summary>
+    private static bool MustAwaitBackups(StateSnapshot state, TestedDump dump) =>
+        state.All(StoredKinds.BackupRuns).Values.Where(run => RunQueue.SharesRepository(run, dump.Backup)).Any(
+            run => run.Phase == BackupPhase.Pruning
+                || (!run.IsFinished && dump.Record.Error.Length > 0
+                    && run.Meta.CreatedAt <= dump.Backup.PhaseStartedAt));
 }

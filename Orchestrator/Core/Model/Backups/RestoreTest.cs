@@ -20,7 +20,7 @@ public sealed record RestoreTest
     /// <summary>The service and revision whose settings that test used.</summary>
     [Key(4)] public string Revision { get; init; } = "";
 
-    /// <summary>Why a dump could not be loaded. Only a successful test clears it.</summary>
+    /// <summary>Why a dump could not be loaded. A successful test clears it, or one of another subject.</summary>
     [Key(5)] public string Error { get; init; } = "";
 
     /// <summary>Why the last test could neither load the dump nor show that it is faulty; otherwise empty.</summary>

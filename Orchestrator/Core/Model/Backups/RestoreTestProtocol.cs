@@ -43,6 +43,9 @@ public sealed record TestServerReport
     /// <summary>The cause of an end, or the last error in the log of an idle server. Secrets are redacted.</summary>
     [Key(1)] public string Message { get; init; } = "";
 
+    /// <summary>For how long the server has used almost no CPU time, and has written almost nothing.</summary>
+    [Key(2)] public TimeSpan IdleTime { get; init; }
+
     public bool HasEnded => State >= TestServerState.Exited;
 }
 

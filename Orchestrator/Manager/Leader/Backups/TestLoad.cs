@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Backups.RestoreTests;
 using Orchestrator.Core.Options;
@@ -7,7 +8,8 @@ namespace Orchestrator.Manager.Leader.Backups;
 /// <summary>Loads a dump into the empty server of a restore test, with the commands of a real restore.</summary>
 /// <remarks>A failed load counts against the dump only if the server works in isolation. The preset's dump command
 /// shows that, because it is known to work on the live server.</remarks>
-internal sealed class TestLoad(BackupContext context, StateSnapshot state, TestedDump dump, TestServerLink server)
+internal sealed partial class TestLoad(
+    BackupContext context, StateSnapshot state, TestedDump dump, TestServerLink server)
 {
     /// <summary>A preset's restore command exits with this code (EX_TEMPFAIL) if the server needs its peers.</summary>
     private const int NeedsPeersCode = 75;
@@ -19,6 +21,9 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
     private const int MinDataBytes = 4096;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
+
+    /// <summary>A load waits forever if the server does, as for a synchronous standby.</summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>Limits one probe, and all probes of a server that listens. Some servers respond only after the restore
     /// command has set them up, such as a new replica set.</summary>
@@ -52,15 +57,17 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
             var command = CommandOf(_preset.RestoreCommand);
             try
             {
-                return await LoadAsync(command, deadline.Token);
+                return await LoadUnlessStuckAsync(command, deadline.Token);
             }
             catch (StorageException e)
             {
                 error = e.Message;
             }
             await Task.Delay(ReportDelay, context.Time, deadline.Token);
-            if (command.ExitCode == NeedsPeersCode)
-                return new(TestOutcome.NotProven, error);
+            if (command.ExitCode == NeedsPeersCode || NetworkError().IsMatch(error))
+                return new(TestOutcome.NotProven, $"the load needs a network: {error}");
+            if (IsolatedTemplates.LacksPreparedFiles(dump.Spec.Template))
+                return new(TestOutcome.NotProven, $"the load may need files of an init container: {error}");
             return HasResponded || await ProbeAsync(enoughBytes: 0, deadline.Token) is not null
                 ? Failed(error)
                 : NotStarted(error);
@@ -108,6 +115,7 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var deadline = new Deadline(ProbeTimeout, context.Time, enough.Token);
         var bytes = 0L;
+        _probeError = "";
         try
         {
             await CommandOf(_preset.Command).ExportAsync(
@@ -128,10 +136,31 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
 
     /// <summary>A loader may exit with 0 although it has skipped the data. Less data than in the dump is no fault,
     /// because the server may delete expired rows at once.</summary>
-    private async Task<bool> IsStillEmptyAsync(CancellationToken ct) =>
-        _emptySize is { IsComplete: true, Bytes: var empty } && dump.Backup.BytesDone > empty + MinDataBytes
-        && await ProbeAsync(empty + NoiseBytes, ct) is { IsComplete: true } loaded
-        && loaded.Bytes <= empty + NoiseBytes;
+    private async Task<TestResult> CheckLoadedAsync(CancellationToken ct)
+    {
+        var emptyBytes = _emptySize?.Bytes ?? 0;
+        var loaded = await ProbeAsync(emptyBytes + NoiseBytes, ct);
+        if (_probeError.Length > 0) // the dump may have an earlier password
+            return new(TestOutcome.NotProven, $"the dump was loaded, but the server could not be read: {_probeError}");
+        var isStillEmpty = loaded is { IsComplete: true } && loaded.Value.Bytes <= emptyBytes + NoiseBytes;
+        return isStillEmpty && dump.Backup.BytesDone > emptyBytes + MinDataBytes
+            ? Failed("the command exited with 0, but the database is still empty")
+            : new(TestOutcome.Proven);
+    }
+
+    /// <inheritdoc cref="LoadAsync"/>
+    private async Task<TestResult> LoadUnlessStuckAsync(DumpCommand command, CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var load = LoadAsync(command, stop.Token);
+        while (await Task.WhenAny(load, Task.Delay(ReportDelay, context.Time, CancellationToken.None)) != load)
+            if (server.Report.IdleTime >= IdleTimeout)
+            {
+                await stop.CancelAndWaitAsync(load);
+                return new(TestOutcome.NotProven, "the load does not advance in isolation");
+            }
+        return await load;
+    }
 
     /// <exception cref="StorageException">the restore command has failed</exception>
     private async Task<TestResult> LoadAsync(DumpCommand command, CancellationToken ct)
@@ -139,16 +168,21 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
         var loaded = await command.ImportAsync(
             (sink, token) => ReadAsync(ResticOperation.RestoreStream, sink, token), ct);
         if (loaded.Error.Length == 0)
-            return await IsStillEmptyAsync(ct)
-                ? Failed("the command exited with 0, but the database is still empty")
-                : new(TestOutcome.Proven);
+            return await CheckLoadedAsync(ct);
         // Only a snapshot that the repository lists, and that is unreadable again, is damaged.
         var listed = await ReadAsync(ResticOperation.List, output: null, ct);
+        if (listed is { Error: "", Snapshots.IsEmpty: true } && !MayBePruned(context.Store.Current))
+            return Failed("the repository no longer has it");
         return !listed.Snapshots.IsEmpty
             && await ReadAsync(ResticOperation.RestoreStream, output: null, ct) is { Error.Length: > 0 } again
                 ? Failed(again.Error)
                 : new(TestOutcome.Postponed, $"cannot read the dump: {loaded.Error}");
     }
+
+    /// <summary>The retention removes the dump only in a later backup of the same volume.</summary>
+    private bool MayBePruned(StateSnapshot current) =>
+        new BackupCatalog(current).BackupsOf(dump.Backup.Namespace, dump.Backup.Volume)
+            .Any(run => run.Meta.CreatedAt > dump.Backup.Meta.CreatedAt && run.Phase != BackupPhase.Failed);
 
     private async Task<ResticResult> ReadAsync(
         ResticOperation operation, ResticExchange.Sink? output, CancellationToken ct)
@@ -173,6 +207,10 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
     }
 
     private DumpCommand CommandOf(ImmutableArray<string> command) => new(context.Streams, state, Target, command);
+
+    /// <summary>What glibc and musl report to a server that contacts another host, as for a foreign table.</summary>
+    [GeneratedRegex("Network (is )?unreachable|Temporary failure in name resolution|could not translate host name")]
+    private static partial Regex NetworkError();
 
     private readonly record struct DumpSize(long Bytes, bool IsComplete);
 }

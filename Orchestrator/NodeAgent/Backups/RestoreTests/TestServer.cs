@@ -3,6 +3,7 @@ using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Secrets;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -14,8 +15,9 @@ internal sealed class TestServer(AgentContext agent, TestServerStreamRequest req
 {
     private const int LogLines = 30;
 
-    /// <summary>A server that uses less CPU time than this share, and writes nothing, is waiting.</summary>
+    /// <summary>A server that uses less CPU time and writes less in a period is only doing housekeeping.</summary>
     private const double IdleCpuShare = 0.01;
+    private const long IdleWriteBytes = 1 << 20;
 
     private static readonly TimeSpan IdlePeriod = TimeSpan.FromSeconds(45);
     private static readonly TimeSpan ResourceInterval = TimeSpan.FromMilliseconds(200);
@@ -26,6 +28,7 @@ internal sealed class TestServer(AgentContext agent, TestServerStreamRequest req
     private bool _hasServiceLimit;
     private long _memoryLimit;
     private (long At, ContainerStats Stats)? _periodStart;
+    private TimeSpan _idleTime;
 
     public TestServerReport Report => _report;
 
@@ -101,7 +104,10 @@ internal sealed class TestServer(AgentContext agent, TestServerStreamRequest req
     {
         var node = await agent.Runtime.DescribeAsync(ct) with { Hostname = agent.Options.Hostname };
         var source = new RuntimeTaskBuilder(agent, () => node, new TaskScratch(agent)).Build(request.Task, null);
-        var id = await agent.Runtime.PrepareAsync(TestContainer.Of(source, _memoryLimit, KindOf), ct);
+        var task = TestContainer.Of(source, _memoryLimit, KindOf);
+        var id = await agent.Runtime.PrepareAsync(task, ct);
+        if (agent.Runtime is DockerRuntime docker)
+            await new VolumeSetup(docker.Client).ApplyToAnonymousAsync(task, id, ct);
         await agent.Runtime.StartAsync(id, ct);
         agent.TestServer.SetContainer(TaskId, id);
         return id;
@@ -124,26 +130,28 @@ internal sealed class TestServer(AgentContext agent, TestServerStreamRequest req
         {
             if (engine is not null && await engine.EndedWithEngineAsync(container, ct))
                 return Interrupted("the Docker engine was stopped");
-            var message = $"the server exited with code {container.ExitCode}: {await LastErrorAsync(container, ct)}";
-            return new() { State = TestServerState.Exited, Message = message.TrimEnd(':', ' ') };
+            var cause = $"the server exited with code {container.ExitCode}: {await LastErrorAsync(container, ct)}";
+            return new() { State = TestServerState.Exited, Message = cause.TrimEnd(':', ' ') };
         }
+        await MeasureIdleTimeAsync(id, ct);
         if (ListeningPorts.Of(container.Pid).Any())
-            return new() { State = TestServerState.Listening };
-        return _report.State == TestServerState.Idle ? _report
-            : await IsIdleAsync(id, ct)
-                ? new() { State = TestServerState.Idle, Message = await LastErrorAsync(container, ct) }
-                : new();
+            return new() { State = TestServerState.Listening, IdleTime = _idleTime };
+        if (_idleTime == TimeSpan.Zero)
+            return new();
+        var message = _report.State == TestServerState.Idle ? _report.Message : await LastErrorAsync(container, ct);
+        return new() { State = TestServerState.Idle, IdleTime = _idleTime, Message = message };
     }
 
-    private async Task<bool> IsIdleAsync(string id, CancellationToken ct)
+    private async Task MeasureIdleTimeAsync(string id, CancellationToken ct)
     {
         var start = _periodStart;
         if (start is not null && agent.Clock.GetElapsedTime(start.Value.At) < IdlePeriod)
-            return false;
+            return;
         var now = await agent.Runtime.StatsAsync(id, ct);
         _periodStart = (agent.Clock.GetTimestamp(), now);
-        return start?.Stats is { } before && now.Disk?.Out == before.Disk?.Out
+        var isIdle = start?.Stats is { } before && (now.Disk?.Out - before.Disk?.Out ?? 0) < IdleWriteBytes
             && now.CpuNanoseconds - before.CpuNanoseconds < IdlePeriod.TotalNanoseconds * IdleCpuShare;
+        _idleTime = isIdle ? _idleTime + IdlePeriod : TimeSpan.Zero;
     }
 
     /// <summary>Advice and shutdown messages often follow the line with the cause.</summary>

@@ -1,3 +1,4 @@
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Engine = Docker.DotNet.Models;
 
@@ -51,6 +52,20 @@ internal sealed class VolumeSetup(EngineClient client)
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
             await VolumeOwnership.ApplyGroupAsync(
                 directory, EngineNames.DisplayName(mount.Source), task.Privileges.FsGroup!.Value, ct);
+    }
+
+    /// <summary>Treats a created container's anonymous volumes like new named ones, for which they stand in.</summary>
+    public async Task ApplyToAnonymousAsync(RuntimeTask task, string containerId, CancellationToken ct)
+    {
+        var created = (await client.FindContainerAsync(containerId, ct))?.Mounts ?? [];
+        var volumes =
+            from mount in task.Container.Mounts
+            where mount is { Type: MountType.Volume, Source: "" }
+            join point in created on MountSources.Normalize(mount.Target) equals point.Destination
+            where Directory.Exists(point.Source)
+            select new HostVolume(
+                mount, point.Source!, ContainerOptions.IsWorldWritable(mount), NeedsGroup(task, mount));
+        await ApplyAsync(task, [.. volumes], ct);
     }
 
     private static bool IsNeeded(RuntimeTask task, Mount mount) =>
