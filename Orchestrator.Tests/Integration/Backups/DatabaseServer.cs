@@ -154,8 +154,8 @@ internal sealed record DatabaseServer(
         create table orders (id int primary key, scan longblob);
         insert orders (id) with recursive s (n) as (select 1 union select n + 1 from s where n < 99) select n from s;
         insert orders values (100, repeat(char(0), 9000000));
-        create definer = author@localhost function one() returns int deterministic return 1;
-        create definer = author@localhost view all_orders as select one() as n from orders;
+        create definer = author@localhost function qty() returns int deterministic return 1;
+        create definer = author@localhost view all_orders as select qty() as n from orders;
         create definer = author@localhost view result as select sum(n) from all_orders;
         grant select on shop.result to report;
         """,
