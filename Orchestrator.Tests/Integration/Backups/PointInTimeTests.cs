@@ -10,11 +10,12 @@ internal sealed class PointInTimeTests : PostgresGuideTests
     private const string TimeInGuide = "2027-01-05 14:05:00+00";
     private const string Check = "swarmnet service run -q pg_check";
 
-    /// <summary>Records each acknowledged row, with the milliseconds before its request and after the response.</summary>
+    /// <summary>Records each acknowledged row, with the Unix milliseconds of its request and response.</summary>
     private const string Writer = """
         for ((id = 1; ; id++)); do
           sent=$(date +%s%3N)
-          timeout 5 psql -qh db -U postgres app -c "insert into orders values ($id)" && echo $id $sent $(date +%s%3N) >>/ledger
+          timeout 5 psql -qh db -U postgres app -c "insert into orders values ($id)" &&
+            echo $id $sent $(date +%s%3N) >>/ledger
           sleep 0.2
         done
         """;
@@ -39,7 +40,8 @@ internal sealed class PointInTimeTests : PostgresGuideTests
             swarmnet exec --new pg_copy bash -c 'PGBACKREST_PG1_SOCKET_PATH=/tmp restore-database latest'
             """);
         Assert.That(refused.All, Does.Contain("Another server writes to this archive"));
-        Assert.That(await RunAsync("swarmnet exec pg_db pgbackrest repo-ls --recurse archive"), Does.Not.Contain("history"));
+        var archive = await RunAsync("swarmnet exec pg_db pgbackrest repo-ls --recurse archive");
+        Assert.That(archive, Does.Contain("/00000001").And.Not.Contain("/00000002"), "timelines");
 
         await ReturnToAsync(early, ledger);
         var onSecondTimeline = await AwaitRowsAsync(20);
@@ -62,15 +64,14 @@ internal sealed class PointInTimeTests : PostgresGuideTests
     {
         await StartWritingAsync();
         // The worst moment is just before the next WAL file is archived.
-        await AwaitAsync(
-            "swarmnet exec pg_db psql -Atc \"select now() - last_archived_time between '27 s' and '30 s' from pg_stat_archiver\"",
-            "^t$");
+        await AwaitQueryAsync("select now() - last_archived_time between '26 s' and '30 s' from pg_stat_archiver");
         await Lab.Cut(2);
         await Cluster.Daemon(2).Kill9Async();
         await Cluster.WaitNodeAsync(2, "down");
         var ledger = await LedgerAsync();
 
-        await FollowAsync("swarmnet node update --availability active host1\n" + BlocksOf(ArchiveGuide, "Replace a lost host")[0]);
+        await RunAsync("swarmnet node update --availability active host1");
+        await FollowAsync(BlocksOf(ArchiveGuide, "Replace a lost host")[0]);
 
         var present = Numbers(await QueryAsync("select id from orders"));
         var lost = ledger.Where(row => !present.Contains(row.Id)).ToArray();
@@ -94,7 +95,7 @@ internal sealed class PointInTimeTests : PostgresGuideTests
             await QueryAsync($"insert into orders values ({id}); select pg_switch_wal()");
         await AwaitAsync("swarmnet doctor", "pg_check.* failed");
         await AwaitAsync("swarmnet doctor", "pg_backup.* failed");
-        await AwaitAsync("swarmnet exec pg_db psql -Atc \"select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'\"", "^[0-4]$");
+        await AwaitQueryAsync("select count(*) <= 4 from pg_ls_archive_statusdir() where name ~ 'ready'");
 
         await StartS3Async();
         await AwaitAsync("swarmnet service logs pg_check 2>&1", "The archive lacks");
@@ -102,14 +103,25 @@ internal sealed class PointInTimeTests : PostgresGuideTests
         await FollowAsync(BlocksOf(ArchiveGuide, "When the archive fails")[1]);
         Assert.That((await TryAsync("swarmnet doctor")).Output, Does.Not.Match("pg_check|pg_backup"));
 
-        await RunEachAsync("""
-            swarmnet service scale pg_db=0
-            swarmnet volume reset pg_data-17
-            swarmnet service scale -d pg_db=1
-            """);
-        await AwaitAsync("swarmnet service logs pg_db 2>&1", "The volume is empty, but the archive");
         var rehearsal = BlocksOf(ArchiveGuide, "Rehearse a restore")[0].Replace(TimeInGuide, "latest");
         Assert.That(await FollowAsync(rehearsal), Is.EqualTo("8"));
+    }
+
+    [Test]
+    public async Task A_new_stack_restores_the_archive_instead_of_creating_a_database()
+    {
+        await StartAsync(hosts: 1);
+        await SetUpArchiveAsync();
+        await QueryAsync("create table orders as select generate_series(1, 100)");
+        await FollowAsync("swarmnet stack rm pg; swarmnet volume rm pg_data-17");
+
+        var steps = BlocksOf(ArchiveGuide, "Replace a lost host")[1].Split("swarmnet service scale pg_db=0");
+        await FollowAsync(steps[0]);
+        await AwaitAsync("swarmnet service logs pg_db 2>&1", "The volume is empty, but the archive");
+        await FollowAsync($"swarmnet service scale pg_db=0{steps[1]}");
+
+        Assert.That(await QueryAsync("select count(*) from orders"), Is.EqualTo("100"));
+        await RunAsync(Check);
     }
 
     private static string At(long second, string block) => block.Replace(
@@ -117,7 +129,12 @@ internal sealed class PointInTimeTests : PostgresGuideTests
             .ToString("yyyy-MM-dd HH:mm:sszz", CultureInfo.InvariantCulture));
 
     private static long[] Numbers(string text) =>
-        [.. text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(word => long.Parse(word, CultureInfo.InvariantCulture))];
+    [
+        .. text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
+            .Select(word => long.Parse(word, CultureInfo.InvariantCulture)),
+    ];
+
+    private Task AwaitQueryAsync(string sql) => AwaitAsync($"swarmnet exec pg_db psql -Atc \"{sql}\"", "^t$");
 
     private async Task StartWritingAsync()
     {
@@ -139,7 +156,8 @@ internal sealed class PointInTimeTests : PostgresGuideTests
     private async Task<long> AwaitRowsAsync(int count)
     {
         var total = (await LedgerAsync()).Length + count;
-        var ledger = await Eventually.Get($"{total} rows", LedgerAsync, rows => rows.Length >= total, TimeSpan.FromMinutes(3));
+        var ledger = await Eventually.Get(
+            $"{total} rows", LedgerAsync, rows => rows.Length >= total, TimeSpan.FromMinutes(3));
         return ledger[^1].Acknowledged / 1000;
     }
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Orchestrator.Tests.Integration.Backups;
 
-/// <summary>Runs the guides for PostgreSQL 17 and 18. The S3 server is outside the cluster, on the lab's client.</summary>
+/// <summary>Runs the guides for PostgreSQL 17 and 18. The S3 server runs on the lab's client.</summary>
 internal abstract class PostgresGuideTests : ManualTests
 {
     protected const string ArchiveGuide = "point-in-time.md";

@@ -7,7 +7,8 @@ internal sealed class PostgresUpgradeTests : PostgresGuideTests
 {
     private const string Page = "postgres-upgrade.md";
     private const string Psql = "swarmnet exec shop_db psql -U postgres shop -Atqc";
-    private const string Version = "select current_setting('server_version_num')::int / 10000";
+    private const string VersionAndRows =
+        "select current_setting('server_version_num')::int / 10000, count(*) from orders";
 
     /// <summary>Writes as a role of its own, whose password must survive.</summary>
     private const string Web = """
@@ -15,8 +16,8 @@ internal sealed class PostgresUpgradeTests : PostgresGuideTests
           web:
             image: postgres:17
             init: true
-            environment: {PGPASSWORD: clerk}
-            command: [sh, -c, "while sleep 0.2; do psql -qh db -U clerk shop -c 'insert into orders default values'; done"]
+            environment: {PGHOST: db, PGUSER: clerk, PGPASSWORD: clerk}
+            command: [sh, -c, "while sleep 0.2; do psql -q shop -c 'insert into orders default values'; done"]
         """;
 
     private const string Secrets = "secrets: {password: {file: ./password}, restic: {file: ./password}}";
@@ -38,7 +39,7 @@ internal sealed class PostgresUpgradeTests : PostgresGuideTests
         var rows = await RunAsync($"{Psql} 'select count(*) from orders'");
         await WriteComposeFileAsync(without: '-');
         await FollowAsync(BlocksOf(Page, "Load it into the new version")[0]);
-        Assert.That(await RunAsync($"{Psql} \"{Version}, count(*) from orders\""), Is.EqualTo($"18|{rows}"));
+        Assert.That(await RunAsync($"{Psql} \"{VersionAndRows}\""), Is.EqualTo($"18|{rows}"));
 
         await FollowAsync(BlocksOf(Page, "Start the writers")[0]);
         await AwaitRowsBeyondAsync(rows);
@@ -46,26 +47,29 @@ internal sealed class PostgresUpgradeTests : PostgresGuideTests
 
         await WriteComposeFileAsync(without: '+');
         await FollowAsync(BlocksOf(Page, "Go back")[0]);
-        Assert.That(await RunAsync($"{Psql} \"{Version}, count(*) from orders where id <= {rows}\""), Is.EqualTo($"17|{rows}"));
+        Assert.That(await RunAsync($"{Psql} \"{VersionAndRows} where id <= {rows}\""), Is.EqualTo($"17|{rows}"));
         await AwaitRowsBeyondAsync(rows);
     }
 
     [Test]
     public async Task The_archiving_sample_is_upgraded_and_goes_back()
     {
-        const string Copy = $"swarmnet exec --new pg_copy with-copy latest psql app -Atc \"{Version}, count(*) from orders\"";
+        const string Copy = $"swarmnet exec --new pg_copy with-copy latest psql app -Atc \"{VersionAndRows}\"";
         await StartAsync(hosts: 1);
         await SetUpArchiveAsync();
-        await QueryAsync("create role clerk; create table orders as select generate_series(1, 100); grant all on orders to clerk");
+        await QueryAsync("create table orders as select generate_series(1, 100)");
+        await QueryAsync("create role clerk; grant all on orders to clerk");
 
         await FollowAsync(BlocksOf(Page, "With continuous archiving")[0]);
         Assert.That(await FollowAsync(Copy), Is.EqualTo("18|100"));
 
-        await FollowAsync("sed -i /POSTGRES_VERSION/d .env; swarmnet stack deploy --build pg; swarmnet service run pg_check");
+        await FollowAsync("sed -i /POSTGRES_VERSION/d .env; swarmnet stack deploy --build pg");
+        await FollowAsync("swarmnet service run pg_check");
         Assert.That(await FollowAsync(Copy), Is.EqualTo("17|100"));
     }
 
-    private Task AwaitRowsBeyondAsync(string rows) => AwaitAsync($"{Psql} 'select max(id) > {rows} from orders'", "^t$");
+    private Task AwaitRowsBeyondAsync(string rows) =>
+        AwaitAsync($"{Psql} 'select max(id) > {rows} from orders'", "^t$");
 
     /// <summary>One side of the guide's diff, with the writer and the secrets.</summary>
     private Task WriteComposeFileAsync(char without)
@@ -73,6 +77,7 @@ internal sealed class PostgresUpgradeTests : PostgresGuideTests
         var page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/data/{Page}").Replace("/mnt/backups", Repository);
         var lines = page.Split("```diff\n")[1].Split("\n```")[0].Split('\n');
         var file = string.Join('\n', lines.Where(line => line[0] != without).Select(line => line[1..]));
-        return File.WriteAllTextAsync($"{Lab.ProjectOf(1)}/compose.yaml", $"{file.Replace("services:", Web)}\n{Secrets}\n");
+        return File.WriteAllTextAsync(
+            $"{Lab.ProjectOf(1)}/compose.yaml", $"{file.Replace("services:", Web)}\n{Secrets}\n");
     }
 }

@@ -5,7 +5,9 @@ set -euo pipefail
 shopt -s inherit_errexit
 
 archive_timeout=30 # seconds until a partly filled WAL file is archived; a lost host loses no older commit
-archiving=(-c archive_mode=on -c 'archive_command=pgbackrest archive-push %p' -c "archive_timeout=$archive_timeout"
+time_limit=(timeout --foreground 60) # pgBackRest would retry an unreachable server for many minutes
+archiving=(-c archive_mode=on -c "archive_timeout=$archive_timeout"
+  -c "archive_command=${time_limit[*]} pgbackrest archive-push %p"
   -c "unix_socket_directories=/var/run/postgresql,$PGBACKREST_PG1_SOCKET_PATH")
 
 die() { echo "$*" >&2; exit 1; }
@@ -14,7 +16,8 @@ sql() { psql -XAtqw -h "$PGBACKREST_PG1_SOCKET_PATH" -d postgres -c "$1"; }
 
 # `pgbackrest info` exits with 0 even if it cannot read the repository, which its status 99 reports.
 archive_info() { # archive_info FILTER: for jq
-  pgbackrest info --output=json | jq -r ".[0] | if .status.code == 99 then error(.repo[0].status.message) end | $1" ||
+  "${time_limit[@]}" pgbackrest info --output=json |
+    jq -r ".[0] | if .status.code == 99 then error(.repo[0].status.message) end | $1" ||
     die "The archive cannot be read. Check the S3 server, its keys and the secret \"archive\"."
 }
 
