@@ -110,7 +110,7 @@ internal sealed class DatabaseServerTests : ManualTests
     private async Task AwaitRestoreTestAsync(DatabaseServer server, string pattern) => await Eventually.Get(
         $"the restore test of {server.Name}",
         () => TryAsync($"swarmnet volume backup --show {server.Name} | grep '^Last restore'"),
-        result => Regex.IsMatch(result.Output, pattern), Patience, pauseMs: 2000);
+        result => Regex.IsMatch(result.Output, pattern), Patience, pauseMs: 250);
 
     /// <summary>For the steps that load an image or initialize a database.</summary>
     private async Task<string> RunLongAsync(string script)
