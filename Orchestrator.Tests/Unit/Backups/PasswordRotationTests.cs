@@ -123,6 +123,22 @@ internal sealed class PasswordRotationTests
     }
 
     [Test]
+    public async Task A_secret_that_the_policy_gets_during_its_first_backup_inherits_the_password()
+    {
+        var run = BackupScheduler.NewRun(Policy, "data", "run", _plane.Now);
+        await BackUpAsync("a");
+        var opened = KnownRepositories.All(_plane.State).Single();
+        Assert.That(KnownRepositories.RecordForPolicy(_plane.State, run, opened, _plane.Now), Is.Empty);
+
+        _plane.PutSecret("next", "other");
+        var settings = new BackupSettings { Repository = Folder with { PasswordSecret = "next" } };
+        _plane.Apply(Change.Update(Policy with { Settings = settings }));
+        _plane.Apply([.. KnownRepositories.RecordForPolicy(_plane.State, run, opened, _plane.Now)]);
+        await BackUpAsync("a");
+        Assert.That(_keys["a"], Is.EqualTo(["v0", "other"]));
+    }
+
+    [Test]
     public async Task A_value_that_is_no_password_is_a_problem_and_backups_continue()
     {
         await BackUpAsync("a");

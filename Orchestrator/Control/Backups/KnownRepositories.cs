@@ -38,6 +38,21 @@ public static class KnownRepositories
         return Put(state, opened with { EarlierPasswords = Limited(earlier) }, now);
     }
 
+    /// <summary>A backup keeps its settings if the policy gets another password secret meanwhile. That secret had
+    /// nothing to inherit if the repository was not recorded yet.</summary>
+    public static ImmutableArray<Change> RecordForPolicy(
+        StateSnapshot state, BackupRun run, KnownRepository opened, DateTimeOffset now)
+    {
+        var present = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume)?.Settings.Repository;
+        if (run.IsRestore || present?.Location != opened.Location
+            || !opened.IsOf(run.Namespace, run.Settings.Repository))
+            return [];
+        var heir = opened with { PasswordSecret = present.PasswordSecret };
+        return heir.Key == opened.Key || state.All(StoredKinds.Repositories).ContainsKey(heir.Key)
+            ? []
+            : Record(state, heir, isNew: false, now);
+    }
+
     public static ImmutableArray<Change> RecordError(
         StateSnapshot state, string key, ResticResult failure, DateTimeOffset now) =>
         state.All(StoredKinds.Repositories).GetValueOrDefault(key) is { } known

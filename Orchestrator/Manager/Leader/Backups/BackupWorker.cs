@@ -118,8 +118,12 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
             throw StorageException.Conflict("the restore was cancelled");
     }
 
-    private Task RecordRepositoryAsync(KnownRepository opened, bool isNew, CancellationToken ct) =>
-        WriteAsync((state, _) => KnownRepositories.Record(state, opened, isNew, context.Time.GetUtcNow()), ct);
+    private Task RecordRepositoryAsync(KnownRepository opened, bool isNew, CancellationToken ct)
+    {
+        var now = context.Time.GetUtcNow();
+        return WriteAsync((state, run) => KnownRepositories.Record(state, opened, isNew, now)
+            .AddRange(KnownRepositories.RecordForPolicy(state, run, opened, now)), ct);
+    }
 
     private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) => WriteAsync((_, run) =>
     {
