@@ -68,7 +68,8 @@ internal sealed class LostClusterTests : ManualTests
             """);
         string[] blocks =
         [
-            $"export {Keys}; {Blocks("Back up and restore")[0]}", BlocksOf("database-dumps.md", "PostgreSQL")[0],
+            $"export {Keys}; {Blocks("Back up and restore")[0]}",
+            BlocksOf("database-dumps.md", "Back up a database with dumps")[0],
             "swarmnet volume backup --like data shop_uploads; swarmnet volume backup shop_uploads; swarmnet volume backup data",
             Blocks("Back up the cluster state")[0],
         ];
