@@ -39,10 +39,10 @@ internal sealed class VanishedRepositoryTests
     public void A_repository_beneath_an_unmounted_share_takes_no_backup_until_it_is_accepted()
     {
         _rig.SetPolicy("data");
-        _rig.HasRepository = true;
         var onShare = _rig.BackUp("data");
         _rig.Cluster.Plane.Apply(Change.Update(onShare with { IsOnNetworkStorage = true }));
         Remember("/backups", "a", isShared: true);
+        _rig.HasRepository = true;
         _rig.Cluster.Plane.Advance(TimeSpan.FromDays(1));
 
         Assert.That(_rig.BackUp("data").Error, Does.Contain("no longer on a network file system").And.EndWith("--accept data"));
