@@ -55,7 +55,8 @@ internal abstract class PostgresGuideTests : ManualTests
         var never = "'BACKUP_SCHEDULE=0 0 29 2 *' 'CHECK_SCHEDULE=0 0 29 2 *'";
         await FollowAsync(
             $"export AWS_ACCESS_KEY_ID={SeaweedServer.AccessKey} AWS_SECRET_ACCESS_KEY={SeaweedServer.SecretKey}\n"
-            + BlocksOf(ArchiveGuide, "Set it up")[0].Replace("s3.example.com", $"{S3Name} {never} {settings}"));
+            + BlocksOf(ArchiveGuide, "Restore PostgreSQL to any second")[0]
+                .Replace("s3.example.com", $"{S3Name} {never} {settings}"));
     }
 
     protected async Task StartS3Async() => _s3 = await SeaweedServer.StartAsync(

@@ -35,7 +35,7 @@ internal sealed class PostgresUpgradeTests : PostgresGuideTests
             """);
         await AwaitRowsBeyondAsync("20");
 
-        Assert.That(await FollowAsync(BlocksOf(Page, "Stop the writers and take a dump")[0]), Does.Match("(?m)^0$"));
+        Assert.That(await FollowAsync(BlocksOf(Page, "Upgrade PostgreSQL")[0]), Does.Match("(?m)^0$"));
         var rows = await RunAsync($"{Psql} 'select count(*) from orders'");
         await WriteComposeFileAsync(without: '-');
         await FollowAsync(BlocksOf(Page, "Load it into the new version")[0]);
