@@ -95,8 +95,8 @@ internal sealed class BackupRig
         (change ?? (same => same))(run with { Source = volume, NodeId = new RestoreTargets(State, "", volume).Default()!.Id })));
 
     /// <summary>The restore of a dump, as the API would plan it.</summary>
-    public BackupRun PlanLoad(string volume = "data") =>
-        new RestorePlanner(State, "", volume, new(false, false, true, null, _ => null!)).Place(new BackupRun
+    public BackupRun PlanLoad(string volume = "data", Func<BackupRun, BackupRun>? change = null) =>
+        new RestorePlanner(State, "", volume, new(false, false, true, null, _ => null!)).Place((change ?? (same => same))(new BackupRun
         {
             Id = Cluster.Plane.Ids.Next(), Meta = ObjectMeta.New(Now), PhaseStartedAt = Now, Volume = volume, Source = volume,
             Settings = new()
@@ -104,7 +104,7 @@ internal sealed class BackupRig
                 Repository = new() { Location = "/backups", PasswordSecret = "restic" }, Command = ["load"], RestoreCommand = ["load"],
                 CommandAccess = [BackupSettings.AnyAccess], MaxDowntime = TimeSpan.FromMinutes(30),
             },
-        });
+        }));
 
     /// <summary>Expects that the restore needs a choice, and takes the earlier data.</summary>
     public (string Refusal, BackupRun Run) RestoreEarlier(string volume)

@@ -147,6 +147,31 @@ internal sealed class SiblingCopyTests
     }
 
     [Test]
+    public void A_preset_cannot_write_to_an_uncopied_mount_so_its_failure_changes_nothing([Values] Obstacle obstacle)
+    {
+        Begin(obstacle);
+        var writable = Array.Empty<string>();
+        _rig.OnLoad = () => writable = [.. _rig.Cluster.AssignmentOf(_rig.Cluster.Plane.Running(_rig.Db).Single())
+            .Template.Container.Mounts.Where(mount => !mount.ReadOnly).Select(mount => mount.Target)];
+        _rig.Fails = request => request.Operation == ResticOperation.RestoreStream;
+
+        var run = LoadPreset(isForced: false);
+
+        Assert.That(writable, Is.EqualTo(["/da"]));
+        Assert.That((run.Phase, _rig.CopiesOf("data"), IsServing), Is.EqualTo((BackupPhase.Failed, "today", true)));
+        Assert.That(run.Warning, Does.EndWith("add --force"));
+    }
+
+    [Test]
+    public void A_forced_preset_may_write_to_an_uncopied_mount()
+    {
+        Begin(Obstacle.BindMount);
+        var wasReadOnly = true;
+        _rig.OnLoad = () => wasReadOnly = IsBindReadOnly();
+        Assert.That((LoadPreset(isForced: true).Phase, wasReadOnly), Is.EqualTo((BackupPhase.Succeeded, false)));
+    }
+
+    [Test]
     public void A_task_that_needs_to_write_to_what_looks_like_configuration_gets_that_access()
     {
         Begin("wal");
@@ -296,6 +321,14 @@ internal sealed class SiblingCopyTests
     private BackupRun Load()
     {
         var run = _rig.PlanLoad();
+        _rig.Cluster.Plane.Apply(Change.Create(run));
+        return _rig.Finish(run.Id);
+    }
+
+    private BackupRun LoadPreset(bool isForced)
+    {
+        _rig.Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        var run = _rig.PlanLoad(change: one => one with { IsForced = isForced, Settings = one.Settings with { Preset = "postgres" } });
         _rig.Cluster.Plane.Apply(Change.Create(run));
         return _rig.Finish(run.Id);
     }

@@ -15,6 +15,7 @@ public sealed class MessageTextTests
     private static readonly string[] EdgeParsers =
     [
         "Client/Stacks/Planning/Section.cs", "Client/Stacks/Reading/YamlReader.cs", "Manager/Api/Oidc/SignInFlows.cs",
+        "Manager/Leader/Backups/LoaderErrors.cs",
         "Manager/Leader/Webhooks/NatsPublisher.cs", "NodeAgent/Networks/Firewall/HostFirewall.cs",
         "NodeAgent/Runtime/Docker/EngineAttachments.cs", "NodeAgent/Runtime/Docker/EngineFailures.cs",
     ];

@@ -46,12 +46,12 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
         if (!CanNodeStage(state, current) || !CanDatabaseStage(current, database))
             return run;
         var writer = LoadReadiness.WriterOf(state, current)!;
-        return run with
+        var staged = run with
         {
             NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true,
             CopiedSiblings = new LoadedMounts(state, current, writer).VolumesToCopy(),
-            ReadOnlyPaths = ReadOnlyLoads.PathsOf(state, writer, current),
         };
+        return staged with { ReadOnlyPaths = ReadOnlyLoads.PathsOf(state, staged, writer, current) };
     }
 
     public static bool CanNodeStage(StateSnapshot state, Volume copy)

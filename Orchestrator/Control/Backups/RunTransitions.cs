@@ -53,7 +53,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
             return _changes.Fail(error);
-        var failed = updated with { Error = RunGroups.ErrorOf(run, error) };
+        var failed = updated.WithWarning(ReadOnlyLoads.AdviceFor(run))
+            with { Error = RunGroups.ErrorOf(run, error) };
         // The other runs' restic commands may still be running, so the planner ends the group later.
         if (_changes.Runs.Length > 1)
             return [Change.Update(failed)];

@@ -15,7 +15,7 @@ public static class DumpLoads
         && state.Node(task.NodeId!.Value) is { Description.RunsContainers: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
-    /// <summary>The host paths that the task mounts read-only while it is isolated, contrary to its spec.</summary>
+    /// <summary>The host paths and volumes that an isolated task mounts read-only, contrary to its spec.</summary>
     public static string[] ReadOnlyPathsOf(StateSnapshot state, ServiceTask task) => !task.IsIsolated ? [] :
     [
         .. state.VolumesOn(task.NodeId!.Value)

@@ -44,7 +44,7 @@ internal static class SnapshotCommands
             Flag.Text("--node", "Node for the restored copy (default: the volume's node, if it is ready)", "node"),
             Flag.Text("--from", "Restore a snapshot of this volume, without the volumes saved with it",
                 "[namespace/]volume"),
-            Flag.Switch("--force", "Load a dump even if the data that it overwrites cannot be saved first"),
+            Flag.Switch("--force", "Load a dump even if there may be no way back to the present data"),
             Flag.Text("--command", "Command in the volume's task that reads a dump from standard input", "command"),
             Flag.Switch("--detach", "Start the restore without waiting for it", "-d"),
         ],

@@ -74,9 +74,9 @@ public static class RestoreTestRecords
         var changes =
             from run in state.All(StoredKinds.BackupRuns).Values
             where run is { IsRestore: true, Phase: BackupPhase.Succeeded } && state.AllowsNewFields()
-            let policy = catalog.PolicyOf(run.Namespace, run.Source)
+            let policy = catalog.PolicyOf(run.SourceNamespace, run.Source)
             where policy?.Settings.Repository.Location == run.Settings.Repository.Location
-            let test = Of(policy, catalog.BackupNameOf(run.Namespace, run.Source))
+            let test = Of(policy, catalog.BackupNameOf(run.SourceNamespace, run.Source))
             where !(test.WorkedAt >= run.PhaseStartedAt)
             select Put(state, policy, test with { WorkedAt = run.PhaseStartedAt });
         return changes.FirstOrDefault([]);

@@ -110,14 +110,14 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// <summary>For a restore of an image's volume, the replica that its snapshot names; otherwise null.</summary>
     [Key(38)] public ImageVolumeOwner? Owner { get; init; }
 
-    /// <summary>Set by <c>--force</c>: the dump is loaded even if the present data cannot be dumped first.</summary>
+    /// <summary>Set by <c>--force</c>: the dump is loaded even if there may be no way back.</summary>
     [Key(42)] public bool IsForced { get; init; }
 
     /// <summary>The name of the namespace that has <see cref="Source"/> and the repository's secrets, such as
     /// <c>default</c>. Empty if that is the run's own namespace.</summary>
     [Key(43)] public string ForeignNamespace { get; init; } = "";
 
-    /// <summary>With <see cref="CopiesFiles"/>: host paths that the task mounts read-only during the load.</summary>
+    /// <summary>With <see cref="CopiesFiles"/>: host paths and volumes that are read-only during the load.</summary>
     [Key(44)] public ImmutableArray<string> ReadOnlyPaths { get; init; } = [];
 
     /// <summary>The stored name of the namespace whose snapshots the run reads, and whose secrets open them.</summary>

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Backups.RestoreTests;
 using Orchestrator.Core.Options;
@@ -8,12 +7,8 @@ namespace Orchestrator.Manager.Leader.Backups;
 /// <summary>Loads a dump into the empty server of a restore test, with the commands of a real restore.</summary>
 /// <remarks>A failed load counts against the dump only if the server works in isolation. The preset's dump command
 /// shows that, because it is known to work on the live server.</remarks>
-internal sealed partial class TestLoad(
-    BackupContext context, StateSnapshot state, TestedDump dump, TestServerLink server)
+internal sealed class TestLoad(BackupContext context, StateSnapshot state, TestedDump dump, TestServerLink server)
 {
-    /// <summary>A preset's restore command exits with this code (EX_TEMPFAIL) if the server needs its peers.</summary>
-    private const int NeedsPeersCode = 75;
-
     /// <summary>Two dumps of the same data may differ by this much, as in a timestamp.</summary>
     private const int NoiseBytes = 64;
 
@@ -64,7 +59,7 @@ internal sealed partial class TestLoad(
                 error = e.Message;
             }
             await Task.Delay(ReportDelay, context.Time, deadline.Token);
-            if (command.ExitCode == NeedsPeersCode || NetworkError().IsMatch(error))
+            if (LoaderErrors.NeedsNetwork(command.ExitCode, error))
                 return new(TestOutcome.NotProven, $"the load needs a network: {error}");
             if (IsolatedTemplates.LacksPreparedFiles(dump.Spec.Template))
                 return new(TestOutcome.NotProven, $"the load may need files of an init container: {error}");
@@ -207,10 +202,6 @@ internal sealed partial class TestLoad(
     }
 
     private DumpCommand CommandOf(ImmutableArray<string> command) => new(context.Streams, state, Target, command);
-
-    /// <summary>What glibc and musl report to a server that contacts another host, as for a foreign table.</summary>
-    [GeneratedRegex("Network (is )?unreachable|Temporary failure in name resolution|could not translate host name")]
-    private static partial Regex NetworkError();
 
     private readonly record struct DumpSize(long Bytes, bool IsComplete);
 }

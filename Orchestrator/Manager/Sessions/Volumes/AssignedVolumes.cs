@@ -10,11 +10,17 @@ internal static class AssignedVolumes
 {
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
+        var readOnly = DumpLoads.ReadOnlyPathsOf(state, task);
         foreach (var use in VolumeMounts.Of(state, task))
         {
+            var mount = use.Mount;
+            if (readOnly.Contains(EngineNames.DisplayName(use.Name)))
+            {
+                mount = mount with { ReadOnly = true };
+                assignment = MapMounts(assignment, item => item == use.Mount ? mount : item);
+            }
             if (CopyToMount(use.Name, task, state) is not { } copy)
                 continue;
-            var mount = use.Mount;
             if (use.Owner is { } owner)
                 assignment = WithKeptMount(assignment, owner, MountOfCopy(mount, copy));
             else
@@ -25,9 +31,9 @@ internal static class AssignedVolumes
         }
         if (HostPathPins.Of(state, state.SpecOf(task)) is { } pin)
             assignment = MapMounts(assignment, mount => ProtectPinnedFolder(mount, pin, task, state));
-        if (DumpLoads.ReadOnlyPathsOf(state, task) is [_, ..] paths)
+        if (readOnly.Length > 0)
             assignment = MapMounts(
-                assignment, mount => paths.Contains(mount.Source) ? mount with { ReadOnly = true } : mount);
+                assignment, mount => readOnly.Contains(mount.Source) ? mount with { ReadOnly = true } : mount);
         // A database that is loading a dump from a backup must get no traffic, so its host ports are not published.
         return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
