@@ -50,6 +50,7 @@ install_prerequisites() {
   scripts/testing/need-packages.sh "${packages[@]}" || return
   # Ahead of the tests, whose timeouts leave no room for downloads.
   if command -v npm >/dev/null; then scripts/testing/oidc-provider/install.sh || return; fi
+  if command -v npm >/dev/null; then scripts/testing/otlp-receiver/install.sh || return; fi
   ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; } || return
   if ((EUID == 0)) && command -v micromamba >/dev/null; then
     scripts/lab-cache tools

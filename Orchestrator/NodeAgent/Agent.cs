@@ -4,6 +4,7 @@ using Orchestrator.Core.Plugins;
 using Orchestrator.NodeAgent.Clustering;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
+using Orchestrator.NodeAgent.Logs.Otlp;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Dns;
 using Orchestrator.NodeAgent.Networks.Standalone;
@@ -51,6 +52,7 @@ public sealed partial class Agent : IDisposable
     private readonly UsageSampler _usage;
     private readonly StreamServer _streams;
     private readonly SinkLoops _logSinks;
+    private readonly TaskLogExport _logExport;
     private readonly ILogger _log;
 
     public Agent(AgentContext context)
@@ -85,6 +87,7 @@ public sealed partial class Agent : IDisposable
         _volumes = new VolumeAgent(context, _engineMonitor);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);
+        _logExport = new TaskLogExport(context, runners.Records);
         _usage = new UsageSampler(context, () => runners.Records())
         {
             Sampled = () => _sessions!.Wake(), PressureChanged = _engineMonitor.SetMemoryPressure,
@@ -171,7 +174,7 @@ public sealed partial class Agent : IDisposable
             _trust.ReconcileAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RunRemovalsAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.WriteIdentitiesAsync(stop.Token),
-            _imageGuard.RunAsync(stop.Token), _checkSocket.RunAsync(stop.Token),
+            _imageGuard.RunAsync(stop.Token), _checkSocket.RunAsync(stop.Token), _logExport.RunAsync(stop.Token),
         ];
         await AwaitAllAsync(loops, stop);
         ct.ThrowIfCancellationRequested();

@@ -3,6 +3,7 @@ using Orchestrator.Core.Audit;
 using Orchestrator.Core.Plugins;
 using Orchestrator.Core.Security;
 using Orchestrator.NodeAgent.Backups.RestoreTests;
+using Orchestrator.NodeAgent.Logs.Otlp;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -30,6 +31,9 @@ public sealed record AgentContext(
     public TrafficMeter? Traffic { get; init; }
 
     public AccessLogReader? AccessLog { get; init; }
+
+    /// <summary>Null unless the logs of tasks are exported over OTLP.</summary>
+    public OtlpCollector? LogCollector { get; init; }
 
     /// <summary>The transport for a stream id; null unless the manager in this process awaits the stream.</summary>
     public Func<string, Stream?> ConnectLocally { get; init; } = _ => null;

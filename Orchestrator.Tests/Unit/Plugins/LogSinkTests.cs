@@ -156,11 +156,8 @@ public sealed class LogSinkTests
     {
         var stop = new CancellationTokenSource();
         var sink = new LogSink(
-            new SinkCaller(_plugin, SinkRecorder.Record, LogSink.Route, NullLogger.Instance),
-            new SinkProgress(Positions, NullLogger.Instance), _host.Runtime, () => _tasks, TimeProvider.System)
-        {
-            Hostname = "host1",
-        };
+            LogSink.AsJsonTo(new SinkCaller(_plugin, SinkRecorder.Record, LogSink.Route, NullLogger.Instance), "host1"),
+            new SinkProgress(Positions, NullLogger.Instance), _host.Runtime, () => _tasks, TimeProvider.System);
         _running = (stop, sink.RunAsync(stop.Token));
     }
 

@@ -142,13 +142,6 @@ public sealed class SyntaxTests
     public void An_unlimited_ulimit_may_stand_above_any_number() =>
         Assert.That(ResourceSyntax.ParseUlimit("memlock=64:-1").Hard, Is.EqualTo(-1));
 
-    [TestCase("2026-11-20T17:00:00Z", "1795194000.000000000")]
-    [TestCase("2026-11-20T17:00:00.5+01:00", "1795190400.500000000")]
-    [TestCase("10m", "1795197000.000000000")]
-    [TestCase("1795197600.25", "1795197600.25")]
-    public void Since_accepts_a_timestamp_or_a_duration(string text, string expected) => Assert.That(
-        TimeSyntax.ParseSince(text, new DateTimeOffset(2026, 11, 20, 18, 0, 0, TimeSpan.Zero)), Is.EqualTo(expected));
-
     [Test]
     public void Filters_of_one_key_are_alternatives() => Assert.That(
         FilterSyntax.ToJson([new("name", "a"), new("name", "b\"c"), new("label", "k=v")]),

@@ -129,6 +129,40 @@ public sealed class TrafficEndpointTests
         }
     }
 
+    [Test]
+    public async Task Until_applies_before_the_tail_also_on_a_node_that_ignores_it()
+    {
+        Script((node, request, stream) => ScriptedNodes.SendAsync(stream, CaughtUp(
+            [.. Enumerable.Range(1, node.Value == "a" ? 5 : 0).TakeLast(((AccessLogStreamRequest)request).Tail ?? 5).Select(Entry)])));
+        var outcome = await RunAsync("route logs --until 2100-01-01T12:00:03Z --tail 2 --format {{.Time}}");
+        Assert.That(outcome.Out, Does.Match("^.*12:00:02.*\n.*12:00:03.*\n$"));
+    }
+
+    [Test]
+    public async Task The_summary_counts_all_requests_of_all_nodes_by_path()
+    {
+        Script((node, _, stream) => node.Value switch
+        {
+            "a" => ScriptedNodes.SendAsync(stream, CaughtUp(
+                [.. Enumerable.Range(1, 200).Select(id => Entry(id) with { Path = $"/orders/{id}", DurationMs = id > 189 ? 900 : 2 })])),
+            "b" => ScriptedNodes.SendAsync(stream, CaughtUp(
+                Entry(1) with { Path = "/pay\e", Status = 502, Attempts = 3 }, Entry(2) with { Path = "/pay\e", Status = 404 })),
+            _ => throw new NodeStreamException(DialBackOutcome.NodeDown),
+        });
+        var outcome = await RunAsync("route logs --summary");
+        Assert.That(outcome.Out, Is.EqualTo("""
+            SERVICE   REQUESTS   5XX       RETRIES   P95       PATH
+            web       2          1         2         1.5ms     /pay\u001b
+            web       200        0         0         900ms     /orders/:id
+
+            """));
+        Assert.That(outcome.Error, Does.Contain("requests of node host-c may be missing"));
+        Assert.That((await RunAsync("route logs --summary --status 2xx --until 2100-01-01T12:00:10Z --format json")).Out, Is.EqualTo(
+            """{"Service":"web","Path":"/orders/:id","Requests":10,"Errors":0,"Retries":0,"P95Ms":2}""" + "\n"));
+    }
+
+    [TestCase("route logs --follow --summary", "cannot be used together")]
+    [TestCase("route logs --follow --until 1h", "cannot be used together")]
     [TestCase("route logs --status 6xx", "'6xx' is neither a code such as 404 nor a class such as 5xx")]
     [TestCase("route logs --tail 10001", "tail must be at most 10000, or all")]
     [TestCase("route logs plain", "has neither a --domain nor an --http-port")]

@@ -50,6 +50,7 @@ internal sealed class UsageAggregatorTests
         var id = new string('x', 64);
         var task = new TaskSample { TaskId = new(id), ServiceId = new(id), Rates = new(0.1, 0.1, 0.1, 0.1), Window = TimeSpan.FromDays(1) };
         var requests = new RequestSample { ServiceId = new(id), PerSecond = 0.1, InFlight = int.MaxValue };
+        requests = requests with { Responses = new() { Errors = 0.1, Buckets = [.. Enumerable.Repeat(0.1, ResponseRates.BucketCount)] } };
         AgentMessage report = new UsageReport
         {
             Tasks = [.. Enumerable.Repeat(task, UsageReport.MaxRows)], Requests = [.. Enumerable.Repeat(requests, UsageReport.MaxRows)],

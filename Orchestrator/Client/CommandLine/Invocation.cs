@@ -132,8 +132,11 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         List(flag).Select(text => Read(flag, text, parse)).ToList();
 
     /// <summary>A timestamp or a duration ago, in the API's form; null when the flag was not given.</summary>
-    public string? Time(string flag) =>
-        Text(flag) is { } time ? Read(flag, time, text => TimeSyntax.ParseSince(text, Now)) : null;
+    public string? Time(string flag) => Text(flag) is { } text ? Time(flag, text) : null;
+
+    /// <summary>A date without an offset is in the client's time zone, as in Docker's client.</summary>
+    public string Time(string flag, string text) =>
+        Read(flag, text, time => TimeSyntax.ToUnixSeconds(time, Now, context.Clock.LocalTimeZone));
 
     public ulong? Count(string flag) => Parse(flag, ParseCount);
 

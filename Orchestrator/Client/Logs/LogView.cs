@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Logs;
 
@@ -14,7 +15,7 @@ internal static class LogView
     [
         Flag.Switch("--follow", "Keep streaming new log output", "-f"),
         Flag.Text("--tail", "Lines from the end of each task's log, or all (default all)", "number", "-n"),
-        Flag.Text("--since", "Show logs since this time: 10m, 2026-11-20T17:00:00Z or Unix seconds", "time"),
+        Flag.Text("--since", $"Show logs since this time: {TimeSyntax.Examples}", "time"),
         Flag.Text("--until", "Show logs up to this time", "time"),
         Flag.Text("--grep", "Show only lines that contain this text (applied after --tail)", "text"),
         Flag.Text("--regex", "Show only lines that match (applied after --tail); (?i) ignores case", "pattern"),
@@ -24,6 +25,7 @@ internal static class LogView
         Flag.Switch("--no-task-ids", "Leave out the task ids"),
         ContainerFlag.Create(),
         Flag.Switch(AllContainers, "Show the logs of the main container, the init containers and the sidecars"),
+        Flag.Format("json, or a template like '{{.Time}} {{.Task}} {{.Message}}'"),
         Flag.NoResolve(),
         Flag.NoTrunc(),
     ];
@@ -33,9 +35,21 @@ internal static class LogView
         CancellationToken ct)
     {
         var isTerminal = !selection.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
-        var prefixes = cli.IsOn("--raw") || isTerminal ? null : new LogPrefixes(cli);
+        var sources = new LogSources(cli);
+        if (cli.Text("--format") is { Length: > 0 } format)
+        {
+            var records = new LogRecords(format);
+            await sources.LoadAsync(services, ct);
+            // The daemon splits TTY output into lines only if the request names a container.
+            var container = isTerminal ? PodOptions.MainName.Read(services[0].Spec.Labels) : selection.Container;
+            await using var frames = await cli.Api.StreamLogsAsync(
+                target, selection with { Timestamps = true, Container = container }, details: true, ct);
+            await records.PrintAsync(cli, LogFrameReader.ReadAsync(frames, ct), sources, ct);
+            return ExitCode.Ok;
+        }
+        var prefixes = cli.IsOn("--raw") || isTerminal ? null : new LogPrefixes(cli, sources);
         if (prefixes is not null)
-            await prefixes.LoadAsync(services, ct);
+            await sources.LoadAsync(services, ct);
         await using var stream = await cli.Api.StreamLogsAsync(target, selection, details: prefixes is not null, ct);
         await cli.Out.FlushAsync(ct);
         if (isTerminal)

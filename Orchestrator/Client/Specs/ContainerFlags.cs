@@ -31,7 +31,7 @@ internal static class ContainerFlags
         container.StopSignal = cli.Text("--stop-signal") ?? container.StopSignal;
         container.User = cli.Text("--user") ?? container.User;
         container.Dir = cli.Text("--workdir") ?? container.Dir;
-        container.StopGracePeriod = cli.Parse("--stop-grace-period", DurationSyntax.ParseNanoseconds)
+        container.StopGracePeriod = cli.Parse("--stop-grace-period", DurationSyntax.ParseWithDays)
             ?? container.StopGracePeriod;
         container.OomScoreAdj = cli.Parse("--oom-score-adj", ParseScore) ?? container.OomScoreAdj;
         if (cli.Has("--init"))

@@ -34,11 +34,11 @@ internal static class HealthFlags
             health.Test = null;
         if (cli.Text("--health-cmd") is { } command)
             health.Test = command.Length > 0 ? ["CMD-SHELL", command] : null;
-        health.Interval = cli.Parse("--health-interval", DurationSyntax.ParseNanoseconds) ?? health.Interval;
-        health.StartInterval = cli.Parse("--health-start-interval", DurationSyntax.ParseNanoseconds)
+        health.Interval = cli.Parse("--health-interval", DurationSyntax.ParseWithDays) ?? health.Interval;
+        health.StartInterval = cli.Parse("--health-start-interval", DurationSyntax.ParseWithDays)
             ?? health.StartInterval;
-        health.StartPeriod = cli.Parse("--health-start-period", DurationSyntax.ParseNanoseconds) ?? health.StartPeriod;
-        health.Timeout = cli.Parse("--health-timeout", DurationSyntax.ParseNanoseconds) ?? health.Timeout;
+        health.StartPeriod = cli.Parse("--health-start-period", DurationSyntax.ParseWithDays) ?? health.StartPeriod;
+        health.Timeout = cli.Parse("--health-timeout", DurationSyntax.ParseWithDays) ?? health.Timeout;
         health.Retries = (int)Math.Min(cli.Count("--health-retries") ?? (ulong)health.Retries, int.MaxValue);
     }
 }

@@ -51,9 +51,9 @@ internal static class PolicyFlags
             return;
         var policy = spec.Task().RestartPolicy ??= new RestartPolicyDto();
         policy.Condition = cli.Choice("--restart-condition", "none", "on-failure", "any") ?? policy.Condition;
-        policy.Delay = cli.Parse("--restart-delay", DurationSyntax.ParseNanoseconds) ?? policy.Delay;
+        policy.Delay = cli.Parse("--restart-delay", DurationSyntax.ParseWithDays) ?? policy.Delay;
         policy.MaxAttempts = cli.Count("--restart-max-attempts") ?? policy.MaxAttempts;
-        policy.Window = cli.Parse("--restart-window", DurationSyntax.ParseNanoseconds) ?? policy.Window;
+        policy.Window = cli.Parse("--restart-window", DurationSyntax.ParseWithDays) ?? policy.Window;
     }
 
     private static UpdateConfigDto? Rollout(Invocation cli, string prefix, UpdateConfigDto? old, string[] actions)
@@ -64,8 +64,8 @@ internal static class PolicyFlags
         // Docker's CLI also sets stop-first, which would override the defaults for domains and drains.
         var config = old ?? new UpdateConfigDto { Parallelism = 1, FailureAction = "pause", Order = "" };
         config.Parallelism = cli.Count(prefix + "parallelism") ?? config.Parallelism;
-        config.Delay = cli.Parse(prefix + "delay", DurationSyntax.ParseNanoseconds) ?? config.Delay;
-        config.Monitor = cli.Parse(prefix + "monitor", DurationSyntax.ParseNanoseconds) ?? config.Monitor;
+        config.Delay = cli.Parse(prefix + "delay", DurationSyntax.ParseWithDays) ?? config.Delay;
+        config.Monitor = cli.Parse(prefix + "monitor", DurationSyntax.ParseWithDays) ?? config.Monitor;
         config.Order = cli.Choice(prefix + "order", "stop-first", "start-first") ?? config.Order;
         config.FailureAction = cli.Choice(prefix + "failure-action", actions) ?? config.FailureAction;
         config.MaxFailureRatio = cli.Parse(prefix + "max-failure-ratio", ParseRatio) ?? config.MaxFailureRatio;

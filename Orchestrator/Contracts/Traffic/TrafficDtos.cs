@@ -95,7 +95,37 @@ public sealed record AccessLogLineDto
     public string? Warning { get; set; }
 }
 
+/// <summary>The requests of the access log, grouped by service and path.</summary>
+public sealed record AccessSummaryDto
+{
+    /// <summary>Sorted by errors, then by requests, in descending order.</summary>
+    public IReadOnlyList<PathSummaryDto> Paths { get; set; } = [];
+
+    /// <summary>Why requests may be missing.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+public sealed record PathSummaryDto
+{
+    public string Service { get; set; } = "";
+
+    /// <summary>With <c>:id</c> in place of each ID. <c>(other)</c> sums the paths that exceed the limit.</summary>
+    public string Path { get; set; } = "";
+
+    public long Requests { get; set; }
+
+    /// <summary>Responses with a status of 5xx.</summary>
+    public long Errors { get; set; }
+
+    /// <summary>Attempts that were repeated on another task.</summary>
+    public long Retries { get; set; }
+
+    /// <summary>The 95th percentile of the requests' durations. Absent if the path has only WebSockets.</summary>
+    public double? P95Ms { get; set; }
+}
+
 [JsonSerializable(typeof(TrafficDto))]
+[JsonSerializable(typeof(AccessSummaryDto))]
 [JsonSerializable(typeof(AccessLogLineDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class TrafficJson : JsonSerializerContext

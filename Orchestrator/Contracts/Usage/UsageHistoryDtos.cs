@@ -22,6 +22,12 @@ public sealed record UsageHistoryDto
     /// <summary>Per second.</summary>
     public IReadOnlyList<double?> Requests { get; set; } = [];
 
+    /// <summary>Responses with a status of 5xx, per second. Only for a service that uses the proxy.</summary>
+    public IReadOnlyList<double?>? Errors { get; set; }
+
+    /// <summary>The 95th percentile of the time to the response headers; null in a step without requests.</summary>
+    public IReadOnlyList<double?>? P95Ms { get; set; }
+
     public IReadOnlyList<double?> Tasks { get; set; } = [];
 
     /// <summary>The largest sample of any one task. The peaks and the annotations are absent for a node.</summary>

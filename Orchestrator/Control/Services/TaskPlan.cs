@@ -1,5 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -100,7 +101,12 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         if (RequestStopPermit(running, cause) is not { } permit)
             return false;
         foreach (var task in tasks)
-            PutIfChanged(permit.Stop(_tasks[task.Key], desired));
+        {
+            var current = _tasks[task.Key];
+            if (current.IsDesiredToRun() && !current.Status.State.IsTerminal() && State.AllowsNewFields())
+                current = current with { StopCause = cause };
+            PutIfChanged(permit.Stop(current, desired));
+        }
         return true;
     }
 

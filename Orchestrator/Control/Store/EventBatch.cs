@@ -1,3 +1,5 @@
+using Orchestrator.Core.StoredData;
+
 namespace Orchestrator.Control.Store;
 
 internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, DateTimeOffset at)
@@ -7,6 +9,9 @@ internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, Date
     public StateSnapshot Before => before;
 
     public StateSnapshot After => after;
+
+    /// <summary>Whether events say what changed and why. Managers of earlier formats derive less.</summary>
+    public bool HasDetails => after.Format >= Formats.DataDefaults;
 
     public void Add(Table table, string action, string subject, ImmutableSortedDictionary<string, string> attributes) =>
         (_events ??= []).Add(new ClusterEvent

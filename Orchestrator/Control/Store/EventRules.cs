@@ -44,6 +44,12 @@ internal static class EventRules
         var details = old is null || next is null || describeUpdate is null
             ? StringMap.Empty
             : describeUpdate(old, next);
+        if (old is not null && next is not null && batch.HasDetails)
+        {
+            details = UpdateDetails.Of(old, next).SetItems(details);
+            if (details.IsEmpty)
+                return;
+        }
         var subject = next ?? old;
         var attributes = details.Add("name", subject is null ? "" : name(subject));
         var ns = (subject as INamespaced)?.Namespace ?? "";
@@ -74,7 +80,12 @@ internal static class EventRules
             batch.Add(Table.Tasks, TaskState.Failed.Name(), task.Key, TaskAttributes(task, batch.After));
         var state = task.Status.CurrentState;
         if (state >= TaskState.Running && state != batch.Before.Task(task.Id)?.Status.CurrentState)
-            batch.Add(Table.Tasks, state.Name(), task.Key, TaskAttributes(task, batch.After));
+        {
+            var attributes = TaskAttributes(task, batch.After);
+            if (batch.HasDetails && state.IsTerminal() && StopReasons.Of(task, batch.After) is { } reason)
+                attributes = attributes.SetItem("reason", Truncate(reason));
+            batch.Add(Table.Tasks, state.Name(), task.Key, attributes);
+        }
         QueueEvents.EmitTask(batch, task);
     }
 
@@ -132,7 +143,7 @@ internal static class EventRules
 
     private static string HasPressure(Node node) => MemoryPressure.Of(node) is null ? "false" : "true";
 
-    private static Attributes AddChange(this Attributes attributes, string name, string old, string next)
+    public static Attributes AddChange(this Attributes attributes, string name, string old, string next)
     {
         if (old == next)
             return attributes;

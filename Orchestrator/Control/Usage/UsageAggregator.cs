@@ -66,14 +66,15 @@ public sealed class UsageAggregator
 
     private Dictionary<ServiceId, RequestSample> SumRequests()
     {
-        var sums = _nodes.Values.SelectMany(entry => entry.Sample.Report.Requests).AggregateBy(
-            requests => requests.ServiceId, (PerSecond: 0.0, InFlight: 0L),
-            (sum, requests) => (sum.PerSecond + requests.PerSecond, sum.InFlight + requests.InFlight));
-        return sums.ToDictionary(pair => pair.Key, pair => new RequestSample
-        {
-            ServiceId = pair.Key, PerSecond = pair.Value.PerSecond,
-            InFlight = (int)Math.Min(pair.Value.InFlight, int.MaxValue),
-        });
+        var sums = new Dictionary<ServiceId, RequestSample>();
+        foreach (var sample in _nodes.Values.SelectMany(entry => entry.Sample.Report.Requests))
+            sums[sample.ServiceId] = !sums.TryGetValue(sample.ServiceId, out var sum) ? sample : sum with
+            {
+                PerSecond = sum.PerSecond + sample.PerSecond,
+                InFlight = (int)Math.Min((long)sum.InFlight + sample.InFlight, int.MaxValue),
+                Responses = ResponseRates.Sum(sum.Responses, sample.Responses),
+            };
+        return sums;
     }
 
     /// <summary>Nodes that are down or have no proxy count as having reported. They would block scaling down.</summary>

@@ -14,6 +14,7 @@ public static class UsageValidation
     {
         var requests = report.Requests.Take(UsageReport.MaxRows).DistinctBy(row => row.ServiceId)
             .Where(row => row is { PerSecond: >= 0 and <= MaxRequests, InFlight: >= 0 and <= MaxInFlight })
+            .Select(row => row.Responses is null || IsPlausible(row.Responses) ? row : row with { Responses = null })
             .ToImmutableArray();
         return new UsageReport
         {
@@ -39,6 +40,9 @@ public static class UsageValidation
                 valid.Add(sample with { TaskId = task.Id, ServiceId = task.ServiceId });
         return valid.DrainToImmutable();
     }
+
+    private static bool IsPlausible(ResponseRates rates) => rates.Buckets.Length <= ResponseRates.BucketCount
+        && rates.Buckets.Append(rates.Errors).All(rate => rate is >= 0 and <= MaxRequests);
 
     /// <summary>NaN matches no range.</summary>
     private static bool IsPlausible(UsageRates? rates) => rates is

@@ -11,9 +11,16 @@ public static class DurationSyntax
     private const long Second = 1_000_000_000;
     private const long Minute = 60 * Second;
     private const long Hour = 60 * Minute;
+    private const long Day = 24 * Hour;
     private const string Example = "use a value such as 90s, 1m30s or 500ms";
 
-    public static long ParseNanoseconds(string text)
+    public static long ParseNanoseconds(string text) => Parse(text, allowsDays: false);
+
+    /// <summary>Also accepts <c>d</c> for 24 hours. Not for stored text, which must be valid for Docker too.</summary>
+    /// <returns>nanoseconds</returns>
+    public static long ParseWithDays(string text) => Parse(text, allowsDays: true);
+
+    private static long Parse(string text, bool allowsDays)
     {
         if (text is "0")
             return 0;
@@ -24,7 +31,7 @@ public static class DurationSyntax
             throw new FormatException($"the duration is empty: {Example}");
         decimal total = 0;
         while (!remaining.IsEmpty)
-            total += TakePart(ref remaining, text);
+            total += TakePart(ref remaining, text, allowsDays);
         return total <= long.MaxValue ? (long)total : throw TooLong();
     }
 
@@ -44,7 +51,7 @@ public static class DurationSyntax
         }
     }
 
-    private static decimal TakePart(ref ReadOnlySpan<char> remaining, string text)
+    private static decimal TakePart(ref ReadOnlySpan<char> remaining, string text, bool allowsDays)
     {
         var digits = remaining.IndexOfAnyExcept(DecimalText.Characters);
         if (digits < 0)
@@ -57,7 +64,7 @@ public static class DurationSyntax
         var length = remaining.IndexOfAny(DecimalText.Characters);
         var unit = length < 0 ? remaining : remaining[..length];
         remaining = remaining[unit.Length..];
-        var factor = NanosecondsOf(unit.ToString());
+        var factor = allowsDays && unit is "d" ? Day : NanosecondsOf(unit.ToString());
         return number <= (decimal)long.MaxValue / factor ? number * factor : throw TooLong();
     }
 

@@ -5,6 +5,7 @@ using Orchestrator.Core.Primitives.Firewalls;
 using Orchestrator.Core.Security;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Executable.Metrics;
 using Orchestrator.Manager.Api;
 using Orchestrator.NodeAgent;
 using Orchestrator.NodeAgent.Networks;
@@ -118,6 +119,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Audit = context.Audit,
             PluginHost = context.PluginHost,
             Traffic = traffic,
+            LogCollector = TelemetryExport.CollectorOfTaskLogs(context.Options, Environment.GetEnvironmentVariable),
             ConnectLocally = id => running?.Manager?.TryConnectLocally(id, node.Identity.Current.NodeId),
             AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,

@@ -21,6 +21,12 @@ public enum LogFormat
     Json,
 }
 
+public enum TaskLogProtocol
+{
+    None,
+    Otlp,
+}
+
 /// <summary>Host-level daemon settings. Cluster settings are passed to init and join instead.</summary>
 public sealed record DaemonOptions
 {
@@ -36,7 +42,7 @@ public sealed record DaemonOptions
         "data-dir", "plugin-dir",
         "socket", "hosts", "metrics-addr", "hook-addr", "ui-addr", "ui-url", "tls-cert", "tls-key",
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
-        "generic-resources", "insecure-registries", "log-level", "log-format",
+        "generic-resources", "insecure-registries", "log-level", "log-format", "task-log-export",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
         "allow-host-access", PlainOverlayName, "min-free-memory",
         "discovery", "discovery-opts", "join-token-file",
@@ -100,6 +106,8 @@ public sealed record DaemonOptions
 
     /// <summary>See <see cref="HostAccessSetting"/>.</summary>
     public AgentCapabilities AllowedHostAccess { get; init; }
+
+    public TaskLogProtocol TaskLogExport { get; init; }
 
     /// <summary>This node may exchange unencrypted overlay traffic with others.</summary>
     public bool AllowsPlainOverlay { get; init; }
@@ -170,6 +178,8 @@ public sealed record DaemonOptions
             InsecureRegistries = new([.. ParseList(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
             LogLevel = Parse(sources, "log-level", text => new LogLevels(text).ToString()) ?? defaults.LogLevel,
             LogFormat = Parse(sources, "log-format", OptionValues.OneOf<LogFormat>, defaults.LogFormat),
+            TaskLogExport = Parse(
+                sources, "task-log-export", OptionValues.OneOf<TaskLogProtocol>, defaults.TaskLogExport),
             RaftHeartbeat = Parse(sources, "raft-heartbeat", OptionValues.Duration) ?? defaults.RaftHeartbeat,
             RaftElection = Parse(sources, "raft-election", OptionValues.Duration) ?? defaults.RaftElection,
             RaftSnapshotEntries = Parse(sources, "raft-snapshot-entries", OptionValues.SnapshotEntries),

@@ -69,6 +69,7 @@ internal sealed partial class Daemon(HostContext context)
         auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();
         var exportsTelemetry = TelemetryExport.IsEnabled(Environment.GetEnvironmentVariable);
+        TelemetryExport.CollectorOfTaskLogs(context.Options, Environment.GetEnvironmentVariable); // validates
         using var taskListeners = context.TaskListeners;
         using var sockets = new ApiSockets();
         await sockets.OpenAsync(context);

@@ -76,6 +76,8 @@ internal static class DaemonCommand
                     + "(default info)"),
             ["log-format"] = SettingFlag(FlagSection.Logging, "--log-format", "format",
                 "Log format: text or json (default text)"),
+            ["task-log-export"] = SettingFlag(FlagSection.Logging, "--task-log-export", "protocol",
+                "Send task logs to the collector in OTEL_EXPORTER_OTLP_ENDPOINT: otlp or none (default none)"),
             ["raft-heartbeat"] = SettingFlag(FlagSection.Raft, "--raft-heartbeat", "duration",
                 "Interval between the Raft leader's heartbeats (default 100ms)"),
             ["raft-election"] = SettingFlag(FlagSection.Raft, "--raft-election", "duration",

@@ -9,6 +9,7 @@ using Orchestrator.Core.Logging;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
+using Orchestrator.NodeAgent.Logs.Otlp;
 
 namespace Orchestrator.Executable.Metrics;
 
@@ -21,6 +22,7 @@ internal static partial class TelemetryExport
 
     private const string Endpoint = "ENDPOINT";
     private const string Protocol = "PROTOCOL";
+    private const string Headers = "HEADERS";
     private const string Interval = "OTEL_METRIC_EXPORT_INTERVAL";
     private const string All = "";
     private const string Metrics = "METRICS_";
@@ -111,6 +113,41 @@ internal static partial class TelemetryExport
             log.AddOtlpExporter();
         });
     }
+
+    /// <summary>Reads the variables as the SDK does for logs. <c>OTEL_LOGS_EXPORTER</c> concerns only the daemon's own.
+    /// </summary>
+    /// <returns>null unless the logs of tasks are exported</returns>
+    /// <exception cref="OptionException">a variable is missing or invalid</exception>
+    public static OtlpCollector? CollectorOfTaskLogs(DaemonOptions options, Func<string, string?> variable)
+    {
+        if (options.TaskLogExport == TaskLogProtocol.None || variable("OTEL_SDK_DISABLED") is "true")
+            return null;
+        var address = AddressFor(Logs, variable) ?? throw new OptionException(
+            $"task-log-export needs a collector: set {NameOf(Endpoint, All)} or {NameOf(Endpoint, Logs)}");
+        var isGrpc = variable(NameForLogs(Protocol)) is not "http/protobuf";
+        var url = new UriBuilder(address);
+        if (isGrpc)
+            url.Path = "/opentelemetry.proto.collector.logs.v1.LogsService/Export";
+        else if (NameForLogs(Endpoint) == NameOf(Endpoint, All))
+            url.Path = $"{url.Path.TrimEnd('/')}/v1/logs";
+        return new OtlpCollector(url.Uri, isGrpc)
+        {
+            Headers = PairsOf(NameForLogs(Headers), variable),
+            Attributes = StringMap.Empty.Add("host.name", options.Hostname)
+                .SetItems(PairsOf("OTEL_RESOURCE_ATTRIBUTES", variable)),
+        };
+
+        string NameForLogs(string setting) =>
+            NameOf(setting, variable(NameOf(setting, Logs)) is { Length: > 0 } ? Logs : All);
+    }
+
+    /// <summary>An error does not quote the value, which may hold a credential.</summary>
+    private static ImmutableSortedDictionary<string, string> PairsOf(string name, Func<string, string?> variable) =>
+        StringMap.Empty.SetItems((variable(name) ?? "")
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(pair => pair.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 } key, var value]
+                ? KeyValuePair.Create(key, Uri.UnescapeDataString(value))
+                : throw new OptionException($"{name}: expected KEY=VALUE pairs, separated by commas")));
 
     private static ResourceBuilder Describe(ResourceBuilder resource, DaemonOptions options) => resource
         .AddService("swarmnet", serviceVersion: HostDescription.Version)

@@ -22,7 +22,7 @@ internal static class ClusterProblems
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
             UpgradeProblems.OfNodes(state), VolumeProblems.Of(state), EncryptionProblems.Of(state),
             IsolationProblems.Of(state), MigrationProblems.Of(state),
-            FirewallAdvice.Problems(state), ScheduleProblems.Of(state),
+            FirewallAdvice.Problems(state), ScheduleProblems.Of(state), ErrorRateProblems.Of(state, now),
         ];
         var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();
         return [.. InOrder(ProblemCauses.Link(state, problems))];

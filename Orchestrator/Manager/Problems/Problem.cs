@@ -25,6 +25,7 @@ internal enum ProblemKind
     Placement,
     Image,
     Route,
+    Errors,
     Bypass,
     Label,
     Certificate,

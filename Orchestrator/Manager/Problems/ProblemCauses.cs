@@ -104,12 +104,18 @@ internal sealed class ProblemCauses
             return null;
         if (problem.Kind == ProblemKind.Service && MemoryShortageOf(service) is { } shortage)
             return shortage;
+        if (problem.Kind == ProblemKind.Errors && OutageOf(service) is { } own)
+            return own;
         var stack = StackObjects.StackOf(service);
         return Reachable(service, DependenciesOf).Select(other => _outages.GetValueOrDefault(other.Id))
                 .FirstOrDefault(outage => outage is not null)
             ?? (stack is null ? null : _stackOutages.GetValueOrDefault((service.Namespace, stack)))
             ?? (stack is null || problem.Kind != ProblemKind.Service ? null : FailedDeploymentOf(service, stack));
     }
+
+    /// <returns>null unless the service has no ready replica, or a domain that does not work at all</returns>
+    private Problem? OutageOf(Service service) => _outages.GetValueOrDefault(service.Id)
+        ?? _byId.GetValueOrDefault(Problem.IdOf(ProblemKind.Route, service.UniqueName!));
 
     private Problem? NodeProblemOf(Problem problem) =>
         problem.LostNode is { } node ? _byId.GetValueOrDefault(Problem.IdOf(ProblemKind.Node, node.Value)) : null;

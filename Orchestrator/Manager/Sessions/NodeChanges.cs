@@ -21,6 +21,8 @@ internal static class NodeChanges
             description = description with { Networking = networking with { AllowsPlainOverlay = null } };
         if (description.Networking is { InputFilters.IsEmpty: false } filtered && !state.AllowsNewFields())
             description = description with { Networking = filtered with { InputFilters = [] } };
+        if (description.Networking is { ErringServices.IsEmpty: false } erring && !state.AllowsNewFields())
+            description = description with { Networking = erring with { ErringServices = [] } };
         // The number determines the node's overlay addresses.
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady

@@ -58,6 +58,9 @@ internal sealed partial class ProxyReconciler(
     /// <inheritdoc cref="NodeNetworking.FailingRoutes"/>
     internal ImmutableArray<string> FailingRoutes { get; private set; } = [];
 
+    /// <inheritdoc cref="NodeNetworking.ErringServices"/>
+    internal ImmutableArray<ServiceId> ErringServices { get; private set; } = [];
+
     /// <summary>Whether the node is connected to the leader. <see cref="ApplyAsync"/> tells the proxies.</summary>
     internal bool IsConnected { get; set; }
 
@@ -138,7 +141,7 @@ internal sealed partial class ProxyReconciler(
         }
         if (ProxyConfigs.NeedsProxy(_config))
             return await EnsureRunningAsync(ct);
-        (_mesh, _pid, FailingRoutes) = (MeshRedirect.None, 0, []);
+        (_mesh, _pid, FailingRoutes, ErringServices) = (MeshRedirect.None, 0, [], []);
         await _launcher.StopAsync(kills: false, ct);
         if (Directory.Exists(_directory))
             await ConfigureAsync(ct); // a proxy still drains
@@ -156,6 +159,8 @@ internal sealed partial class ProxyReconciler(
         var reports = (await ConfigureAsync(ct)).RemoveAll(report => report.IsDraining);
         var failing = reports.SelectMany(report => report.FailingRoutes).Distinct();
         FailingRoutes = [.. failing.Order(StringComparer.Ordinal).Take(MaxFailingRoutes)];
+        var erring = reports.SelectMany(report => report.ErringServices).Distinct();
+        ErringServices = [.. erring.OrderBy(id => id.Value, StringComparer.Ordinal).Take(MaxFailingRoutes)];
         var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
         if (record.Pid != _pid && record.HasProcess)
             LogRunning(record.Pid);

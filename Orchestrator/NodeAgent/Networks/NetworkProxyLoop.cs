@@ -41,10 +41,11 @@ internal sealed class NetworkProxyLoop(NetworkContext context, ActivationWatch a
         if (!ReferenceEquals(meshBefore, proxy.Mesh)) // the apply loop redirects service mesh traffic to the proxy
             context.RequestApply(isUrgent: true);
         var hasNewAck = input.FullyApplied is { } version && context.Inputs.Acknowledge(version);
-        var (error, failing) = (proxy.Error, proxy.FailingRoutes);
+        var (error, failing, erring) = (proxy.Error, proxy.FailingRoutes, proxy.ErringServices);
         context.UpdateStatus(before => before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
+            && before.ErringServices.SequenceEqual(erring)
             ? before
-            : before with { ProxyError = error, FailingRoutes = failing }, hasNewAck);
+            : before with { ProxyError = error, FailingRoutes = failing, ErringServices = erring }, hasNewAck);
     }
 
     /// <summary>A desired state whose routes are applied, and the last version that was applied in full.</summary>

@@ -9,9 +9,10 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// <summary>Sends the logs of this node's tasks to one plugin: a reader per container, one bounded queue, and one
 /// request at a time. A checkpoint file stores how far the plugin has accepted each log. The sink only reads the
 /// agent's records, so the agent never waits for it.</summary>
+/// <param name="send">returns false to get the same batch again after a delay</param>
 internal sealed class LogSink(
-    SinkCaller sink, SinkProgress checkpoints, IContainerRuntime runtime, Func<ImmutableArray<TaskRecord>> tasks,
-    TimeProvider clock)
+    Func<SinkBatch, CancellationToken, Task<bool>> send, SinkProgress checkpoints, IContainerRuntime runtime,
+    Func<ImmutableArray<TaskRecord>> tasks, TimeProvider clock)
 {
     public const string Route = "/v1/sink/logs";
 
@@ -30,21 +31,19 @@ internal sealed class LogSink(
     private readonly Channel<SinkEntry> _queue = Channel.CreateBounded<SinkEntry>(MaxQueuedLines);
     private readonly Dictionary<string, ReaderRun> _runs = new(StringComparer.Ordinal);
 
-    public string Hostname { get; init; } = "";
-
     public static SinkLoops Loops(AgentContext agent, Func<ImmutableArray<TaskRecord>> tasks)
     {
         var log = agent.Loggers.For("Agents.Sinks.LogSink");
         return new SinkLoops(agent.Plugins, ExtensionPoints.Logs, RunAsync, agent.Clock, log);
 
         Task RunAsync(PluginRecord plugin, CancellationToken ct) => new LogSink(
-            new SinkCaller(agent.Plugins, plugin, Route, log),
+            AsJsonTo(new SinkCaller(agent.Plugins, plugin, Route, log), agent.Options.Hostname),
             new SinkProgress(Path.Combine(agent.Options.DataDirectory, $"sink-{plugin.Name}.positions"), log),
-            agent.Runtime, tasks, agent.Clock)
-        {
-            Hostname = agent.Options.Hostname,
-        }.RunAsync(ct);
+            agent.Runtime, tasks, agent.Clock).RunAsync(ct);
     }
+
+    public static Func<SinkBatch, CancellationToken, Task<bool>> AsJsonTo(SinkCaller plugin, string hostname) =>
+        (batch, ct) => plugin.TrySendAsync(batch.ToJson(hostname), ct);
 
     /// <summary>Runs until cancelled. Call it only once.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -112,12 +111,8 @@ internal sealed class LogSink(
         while (await _queue.Reader.WaitToReadAsync(ct))
         {
             var batch = await GatherAsync(ct);
-            if (batch.HasLines)
-            {
-                var body = batch.ToJson(Hostname);
-                for (var failures = 1; !await sink.TrySendAsync(body, ct); failures++)
-                    await Task.Delay(Retries.Delay(failures, random: 0), clock, ct);
-            }
+            for (var failures = 1; batch.HasLines && !await send(batch, ct); failures++)
+                await Task.Delay(Retries.Delay(failures, random: 0), clock, ct);
             foreach (var entry in batch.Entries)
                 if (entry.IsContainerRemoved)
                     checkpoints.Remove(entry.Container);

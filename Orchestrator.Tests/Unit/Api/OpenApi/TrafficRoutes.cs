@@ -16,11 +16,25 @@ internal static class TrafficRoutes
             [
                 new("service", "Name, ID or ID prefix of a service. Default: all services of the namespace."),
                 new("since", "Unix time in seconds."),
+                new("until", "Unix time in seconds. Not with `follow`."),
                 new("status", "Status codes or classes, separated by commas, such as `404,5xx`."),
                 new("tail", "Number of past requests, up to 10000, or `all` (default)."),
                 new("follow", "Keep streaming new requests.", "boolean"),
             ],
             Response = new("application/x-ndjson", TrafficJson.Wire.AccessLogLineDto),
+            Errors = [400, 404],
+        },
+        new("GET /swarmnet/v1/access-log/summary", "summarizeAccessLog", "Get the requests, errors, retries and P95 of each path")
+        {
+            Parameters =
+            [
+                new("service", "Name, ID or ID prefix of a service. Default: all services of the namespace."),
+                new("since", "Unix time in seconds."),
+                new("until", "Unix time in seconds."),
+                new("status", "Status codes or classes, separated by commas, such as `404,5xx`."),
+                new("tail", "Number of past requests, up to 10000, or `all` (default)."),
+            ],
+            Response = RouteBody.Of(TrafficJson.Wire.AccessSummaryDto),
             Errors = [400, 404],
         },
     ];

@@ -4,6 +4,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Usage.History;
 using Orchestrator.Control.Usage.Recommending;
+using Orchestrator.NodeAgent.Traffic;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Usage.History;
@@ -49,6 +50,38 @@ internal sealed class UsageHistoryApiTests
         Assert.That(((int)json["Marks"]![0]!["FromReplicas"]!, (int)json["Marks"]![0]!["Revision"]!), Is.EqualTo((0, 7)));
         Assert.That(table.Out, Does.Match(@"CPU \(cores\) +0.1 +0.1 +0.1 +····█·").And.Contain("deployed revision 7, scaled from 0 to 3"));
         Assert.That((await RunAsync("node", "usage", "manager1")).Out, Is.EqualTo("No usage was recorded in this period.\n"));
+    }
+
+    [Test]
+    public async Task Errors_and_latency_reach_the_history_from_the_counters_of_proxies()
+    {
+        var web = await _host.CreateServiceAsync("web");
+        await _host.ApplyAsync(Change.Update(web with { Spec = web.Spec with { Labels = StringMap.Empty.Add("swarmnet.domain", "web.test") } }));
+        var (state, start) = (_host.State, DateTimeOffset.FromUnixTimeSeconds(_now - 60));
+        var (arrivals, aggregator, recorder) = (new RequestArrivals(), new UsageAggregator(state), new UsageRecorder(start));
+        var none = new RequestCounters { Service = web.Id, Caller = "" };
+        // Two proxies count the same. Bucket 2 is from 2.5 to 5 ms, and bucket 9 from 0.5 to 1 s.
+        var fast = none with { Statuses = [0, 1000], Buckets = [0, 0, 1000] };
+        var slow = fast.Plus(none with { Statuses = [0, 0, 0, 0, 10], Buckets = [0, 0, 0, 0, 0, 0, 0, 0, 0, 10] });
+        RequestCounters?[] readings = [none, fast, slow, slow, null];
+        for (var step = 0; step < readings.Length; step++)
+        {
+            var (at, elapsed) = (start.AddSeconds(10 * step), TimeSpan.FromSeconds(10 * step));
+            var load = new ProxyLoad { Services = [new() { Service = web.Id, Admitted = readings[step]?.Total() ?? 2000, Responses = readings[step] }] };
+            var requests = arrivals.Add([new() { Instance = "a", Load = load }, new() { Instance = "b", Load = load }], elapsed);
+            var report = new UsageReport { Requests = requests ?? [], LacksRequests = requests is null };
+            aggregator.Add(new(FakeNode.Id, UsageValidation.Check(report, FakeNode.Id, state), at, elapsed));
+            recorder.Sample(state, aggregator.Snapshot(state, at, elapsed), at);
+            _rig.Store.Append(HistoryTier.Finest, at.ToUnixTimeSeconds(), recorder.TakeFrame(at.AddSeconds(10))!.Value.Rows.ToArray());
+        }
+
+        var json = (await _host.GetAsync("/swarmnet/v1/services/web/usage?period=60")).Json;
+        var merged = (await _host.GetAsync("/swarmnet/v1/services/web/usage?period=60&step=60")).Json;
+
+        Assert.That($"{json["Errors"]!.ToJsonString()} {json["P95Ms"]!.ToJsonString()}", Is.EqualTo("[null,0,2,0,null,null] [null,4.875,975,null,null,null]"));
+        Assert.That((double)merged["P95Ms"]![0]!, Is.EqualTo(4.9).Within(0.01), "the percentile of all requests, not a mean of percentiles");
+        Assert.That((await RunAsync("service", "usage", "--period", "1m", "web")).Out,
+            Does.Match(@"Errors \(5xx\) +0/s +0.667/s +2/s").And.Match("Latency, P95 +975ms"));
     }
 
     [TestCase("", 10, 360)]

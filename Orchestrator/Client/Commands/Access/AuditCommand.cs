@@ -15,8 +15,8 @@ internal static class AuditCommand
         ],
         Flags =
         [
-            Flag.Text("--since", "Show entries since a timestamp or a duration ago, such as 24h", "time"),
-            Flag.Text("--until", "Show entries until a timestamp or a duration ago", "time"),
+            Flag.Text("--since", $"Show entries since this time: {TimeSyntax.Examples}", "time"),
+            Flag.Text("--until", "Show entries up to this time", "time"),
             Flag.Text("--user", "Show only the entries of this user", "user"),
             Flag.Text("--result", "Show only this result: ok, failed, denied, started, aborted or dropped", "result"),
             Flag.Text("--search", "Show entries whose action, target, request or address contains this text", "text"),

@@ -55,7 +55,7 @@ internal static class ClusterCertificate
         var config = swarm.Spec.CaConfig ??= new();
         config.ForceRotate++;
         (config.SigningCaCert, config.SigningCaKey) = (ReadPem(cli, "--ca-cert"), ReadPem(cli, "--ca-key"));
-        if (cli.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+        if (cli.Parse("--cert-expiry", DurationSyntax.ParseWithDays) is { } expiry)
             config.NodeCertExpiry = expiry;
         return cli.Api.UpdateSwarmAsync(swarm, ct);
     }

@@ -70,7 +70,7 @@ internal static class ClusterLabels
             return;
         var value = flag == Reschedule && text == "never"
             ? text
-            : DurationSyntax.Format(cli.Read(flag, text, DurationSyntax.ParseNanoseconds));
+            : DurationSyntax.Format(cli.Read(flag, text, DurationSyntax.ParseWithDays));
         SetLabel(spec, label, value);
     }
 

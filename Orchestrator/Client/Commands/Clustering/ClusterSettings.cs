@@ -22,9 +22,9 @@ internal static class ClusterSettings
         PrometheusFlags.Apply(cli, spec);
         if (cli.Count("--task-history-limit") is { } limit)
             (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = (long)Math.Min(limit, long.MaxValue);
-        if (cli.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+        if (cli.Parse("--cert-expiry", DurationSyntax.ParseWithDays) is { } expiry)
             (spec.CaConfig ??= new()).NodeCertExpiry = expiry;
-        if (cli.Parse("--dispatcher-heartbeat", DurationSyntax.ParseNanoseconds) is { } heartbeat)
+        if (cli.Parse("--dispatcher-heartbeat", DurationSyntax.ParseWithDays) is { } heartbeat)
             (spec.Dispatcher ??= new()).HeartbeatPeriod = heartbeat;
         if (cli.Count("--snapshot-interval") is { } interval)
             (spec.Raft ??= new()).SnapshotInterval = interval;

@@ -19,8 +19,7 @@ internal static class EventsCommand
         ],
         Flags =
         [
-            Flag.Text(
-                "--since", "Start at a past time (10m, 2026-11-20T17:00:00Z) or after an event's cursor", "time"),
+            Flag.Text("--since", $"Start after an event's cursor, or at a past time: {TimeSyntax.Examples}", "time"),
             Flag.Text("--until", "Stop at this time", "time"),
             Flag.Filter("type, event, service, node, task, network, secret, config, label"),
             Flag.Format("json, or a template like '{{.Type}} {{.Action}} {{.Actor.ID}}'"),

@@ -127,7 +127,7 @@ internal static class ImageCommands
 
     private static async Task<int> PruneAsync(Invocation cli, CancellationToken ct)
     {
-        var minAge = cli.Parse(OlderThan, DurationSyntax.ParseNanoseconds) ?? 0;
+        var minAge = cli.Parse(OlderThan, DurationSyntax.ParseWithDays) ?? 0;
         if (!cli.IsOn("--force"))
             await Confirmation.PromptAsync(
                 cli, "This removes unneeded images, including pushed images that no service uses yet. Continue?", ct);

@@ -17,7 +17,8 @@ internal static class NetworkPrune
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        var filters = cli.Filters("label", "label!", "until");
+        var filters = cli.Filters("label", "label!", "until")
+            .Select(pair => pair.Key == "until" ? new(pair.Key, cli.Time("--filter", pair.Value)) : pair).ToList();
         if (!cli.IsOn("--force"))
             await Confirmation.PromptAsync(
                 cli, "This removes all networks that are not used by a service or container. Continue?", ct);

@@ -14,7 +14,7 @@ internal static class NodeDrain
     public static CliCommand Build() => new("node drain", "Move a node's tasks away, and wait until they have left.",
         async (cli, ct) =>
         {
-            var deadline = cli.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+            var deadline = cli.Parse("--deadline", DurationSyntax.ParseWithDays);
             var node = await NameSearch.NodeAsync(cli, cli.Arguments[0], ct);
             await ApplyAsync(
                 cli, node, node.Spec with { Availability = Availability }, deadline, !cli.IsOn("--detach"), ct);

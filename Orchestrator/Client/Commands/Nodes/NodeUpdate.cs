@@ -27,7 +27,7 @@ internal static class NodeUpdate
     {
         var availability = cli.Choice("--availability", "active", "pause", NodeDrain.Availability);
         var role = cli.Choice("--role", "worker", "manager");
-        var deadline = cli.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+        var deadline = cli.Parse("--deadline", DurationSyntax.ParseWithDays);
         if (availability != NodeDrain.Availability && (deadline is not null || cli.IsOn("--wait")))
             throw CliException.Usage("--wait and --deadline require --availability drain");
         if (availability != NodeDrain.Availability && cli.IsOn(NodeDrain.MoveVolumes))

@@ -48,7 +48,7 @@ internal static class PluginUpdateCommands
         var name = cli.Arguments[0];
         var update = new PluginUpdateDto
         {
-            Timeout = cli.Parse("--call-timeout", DurationSyntax.ParseNanoseconds),
+            Timeout = cli.Parse("--call-timeout", DurationSyntax.ParseWithDays),
             OnFailure = cli.Choice("--on-failure", "refuse", "allow"),
             Unset = cli.List("--unset"),
             Force = enables && cli.IsOn("--force"),

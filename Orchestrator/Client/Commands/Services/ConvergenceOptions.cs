@@ -37,7 +37,7 @@ internal static class ConvergenceOptions
 
     /// <summary>Commands call this before any request, so that an invalid value changes nothing.</summary>
     public static TimeSpan? Timeout(Invocation cli) =>
-        cli.Parse("--timeout", DurationSyntax.ParseNanoseconds) is { } nanoseconds
+        cli.Parse("--timeout", DurationSyntax.ParseWithDays) is { } nanoseconds
             ? TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick)
             : null;
 }

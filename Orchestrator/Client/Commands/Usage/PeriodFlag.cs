@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 
 namespace Orchestrator.Client.Commands.Usage;
 
@@ -16,10 +15,7 @@ internal static class PeriodFlag
 
     private static ulong Parse(string text)
     {
-        var period = DurationSyntax.TryParse(text, out var time) ? time : TimeSpan.Zero;
-        if (text.EndsWith('d')
-            && ushort.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var days))
-            period = TimeSpan.FromDays(days);
+        var period = TimeSpan.FromTicks(DurationSyntax.ParseWithDays(text) / TimeSpan.NanosecondsPerTick);
         return period is { TotalMinutes: >= 1, TotalDays: <= 14 }
             ? (ulong)period.TotalSeconds
             : throw new FormatException("expected a duration from 1m to 14d, such as 30m, 6h or 7d");

@@ -13,7 +13,7 @@ internal static class UsageHistoryCommands
     private const string Bars = "▁▂▃▄▅▆▇█";
 
     public static CliCommand BuildForService() => new(
-        "service usage", "Show a service's past use of CPU, memory and network, and its requests.",
+        "service usage", "Show a service's past use of CPU, memory and network, its requests, errors and latency.",
         (cli, ct) => RunAsync(cli, async period => await cli.Api.GetServiceUsageAsync(
             (await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, period, ct)))
     {
@@ -50,6 +50,8 @@ internal static class UsageHistoryCommands
         Add("Network in", history.NetworkIn, value => Bytes(value) + "/s");
         Add("Network out", history.NetworkOut, value => Bytes(value) + "/s");
         Add("Requests", history.Requests, value => Number(value) + "/s");
+        Add("Errors (5xx)", history.Errors, value => Number(value) + "/s");
+        Add("Latency, P95", history.P95Ms, value => Number(value) + "ms");
         Add("Tasks", history.Tasks, Number);
         table.WriteTo(cli.Out);
         if (history.Marks is not { Count: > 0 } annotations)

@@ -99,7 +99,7 @@ internal static class WebUiCommand
 
     /// <summary>Rejects 0, which the API would treat as the default lifetime.</summary>
     public static long ParseSeconds(string text) =>
-        DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
+        DurationSyntax.ParseWithDays(text) / 1_000_000_000 is > 0 and var seconds
             ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
     /// <returns>null if the browser is on the manager itself, as far as the command can tell</returns>

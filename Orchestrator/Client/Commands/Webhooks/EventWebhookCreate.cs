@@ -48,7 +48,7 @@ internal static class EventWebhookCreate
             AllowLocal = cli.IsOn("--allow-local"),
             Payload = cli.Choice("--payload", "cloudevents", "slack"),
             Nats = NatsOf(cli),
-            Heartbeat = cli.Parse("--heartbeat", DurationSyntax.ParseNanoseconds),
+            Heartbeat = cli.Parse("--heartbeat", DurationSyntax.ParseWithDays),
         };
         var response = await cli.Api.CreateEventWebhookAsync(request, ct);
         if (response.Secret is null)

@@ -29,6 +29,9 @@ internal sealed class ServiceSeries(ServiceId id)
     private int _running;
     private int _expectedToReport;
 
+    /// <summary>Null until the service has used the proxy.</summary>
+    public ResponseSeries? Responses { get; private set; }
+
     public void Add(UsageRates task)
     {
         _sum.Add(task);
@@ -53,6 +56,8 @@ internal sealed class ServiceSeries(ServiceId id)
         _step.Add(UsageMetric.Tasks, _running);
         if (usage.RequestsOf(id) is { IsComplete: true } requests)
             _step.Add(UsageMetric.Requests, requests.PerSecond);
+        if (usage.HasAllRequests)
+            Responses?.Add(usage.Requests.TryGetValue(id, out var sample) ? sample.Responses : ResponseRates.Zero);
         if (_sum.Count > 0)
         {
             _step.Add(UsageMetric.PeakTaskCpu, _maxCpu); // the step keeps the maximum
@@ -98,6 +103,8 @@ internal sealed class ServiceSeries(ServiceId id)
         }
         if (!ReferenceEquals(service, _service))
             _cpuLimit = service.Spec.Template.TotalLimits() is { NanoCpus: > 0 } max ? max.NanoCpus / 1e9 : double.NaN;
+        if (!ReferenceEquals(service, _service) && GatewayRules.UsesProxy(service.Spec))
+            Responses ??= new ResponseSeries(id);
         (_service, _replicas) = (service, replicas);
     }
 

@@ -37,6 +37,8 @@ public sealed class UsageRecorder(DateTimeOffset since)
             series.EndStep(_rows);
         foreach (var (node, sums) in _nodes)
             _rows.Add(sums.ToRow(HistoryRow.KeyOf(node)));
+        foreach (var series in _services.Values) // last, because they are left out of a full frame
+            series.Responses?.EndStep(_rows);
         _rows.Sort(static (a, b) => a.Key.CompareTo(b.Key));
         _nodes.Clear();
         _stepStart = null;

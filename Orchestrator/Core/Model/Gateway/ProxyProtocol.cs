@@ -193,6 +193,9 @@ public sealed record ProxyReport
 
     /// <summary>The host is shutting down, and a load balancer may not have noticed yet.</summary>
     [Key(11)] public bool AwaitsLoadBalancer { get; init; }
+
+    /// <summary>The services with a sustained rate of server errors; see <see cref="ErrorRates"/>.</summary>
+    [Key(12)] public ImmutableArray<ServiceId> ErringServices { get; init; } = [];
 }
 
 [MessagePackObject]
@@ -212,6 +215,9 @@ public sealed record ServiceLoad
 
     /// <summary>Includes queued requests, WebSockets and streams.</summary>
     [Key(2)] public int InFlight { get; init; }
+
+    /// <summary>The sum over all callers, with the proxy's own responses. Null if the proxy omits it.</summary>
+    [Key(3)] public RequestCounters? Responses { get; init; }
 }
 
 /// <summary>Requests as their callers saw them, after retries.</summary>

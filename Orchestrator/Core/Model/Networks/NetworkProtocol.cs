@@ -350,4 +350,7 @@ public sealed record NodeNetworking
 
     /// <summary>The host's input chains that close ports; empty without a firewall.</summary>
     [Key(10)] public ImmutableArray<InputFilter> InputFilters { get; init; } = [];
+
+    /// <inheritdoc cref="ProxyReport.ErringServices"/>
+    [Key(11)] public ImmutableArray<ServiceId> ErringServices { get; init; } = [];
 }

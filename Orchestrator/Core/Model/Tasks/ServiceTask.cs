@@ -127,6 +127,13 @@ public sealed record ServiceTask : StoreObject
         init => _rare = value == IsIsolated ? _rare : _rare with { IsIsolated = value };
     }
 
+    /// <summary>Why the managers stopped the task; unknown if they did not. Events report it.</summary>
+    [Key(21)] public StopCause StopCause
+    {
+        get => _rare.StopCause;
+        init => _rare = value == StopCause ? _rare : _rare with { StopCause = value };
+    }
+
     public override string Key => Id.Value;
 
     public TaskSlot SlotKey => new(Run, Slot, PinnedNode);
@@ -143,7 +150,7 @@ public sealed record ServiceTask : StoreObject
     private sealed record RareFields(
         TaskAllocation? Allocation = null, Eviction? Eviction = null, DateTimeOffset? MoveCooldownEnd = null,
         NodeId? PinnedNode = null, ulong Run = 0, Nomination? Nomination = null, Suspension? Suspension = null,
-        ulong PromotionIndex = 0, bool IsIsolated = false)
+        ulong PromotionIndex = 0, bool IsIsolated = false, StopCause StopCause = StopCause.Unknown)
     {
         public static readonly RareFields None = new();
     }

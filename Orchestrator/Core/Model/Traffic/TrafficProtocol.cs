@@ -49,9 +49,12 @@ public sealed record AccessLogStreamRequest : StreamRequest
 
     [Key(5)] public bool Follow { get; init; }
 
+    /// <summary>Inclusive.</summary>
+    [Key(6)] public DateTimeOffset? Until { get; init; }
+
     public bool Matches(AccessLogEntry entry) =>
         entry.Namespace == Namespace && (ServiceId.Length == 0 || entry.ServiceId == ServiceId)
-        && !(entry.Time < Since)
+        && !(entry.Time < Since) && !(entry.Time > Until)
         && (Statuses.IsEmpty || Statuses.Contains(entry.Status) || Statuses.Contains(entry.Status / 100));
 }
 

@@ -60,4 +60,36 @@ public sealed record RequestSample
 
     /// <summary>Requests and upgraded connections that were open when the report was sent.</summary>
     [Key(2)] public int InFlight { get; init; }
+
+    /// <summary>Null if a proxy or a node has not reported them.</summary>
+    [Key(3)] public ResponseRates? Responses { get; init; }
+}
+
+/// <summary>A service's responses per second.</summary>
+[MessagePackObject]
+public sealed record ResponseRates
+{
+    public static int BucketCount => RequestCounters.Bounds.Length + 1;
+
+    public static ResponseRates Zero { get; } = new();
+
+    /// <summary>Responses with a status of 5xx.</summary>
+    [Key(0)] public double Errors { get; init; }
+
+    /// <summary>Like <see cref="RequestCounters.Buckets"/>. A missing bucket counts as zero.</summary>
+    [Key(1)] public ImmutableArray<double> Buckets { get; init; } = [];
+
+    public static ResponseRates Of(RequestCounters increase, double seconds) => new()
+    {
+        Errors = increase.Errors() / seconds, Buckets = [.. increase.Buckets.Select(count => count / seconds)],
+    };
+
+    /// <returns>null if either is unknown</returns>
+    public static ResponseRates? Sum(ResponseRates? a, ResponseRates? b) => a is null || b is null ? null : new()
+    {
+        Errors = a.Errors + b.Errors,
+        Buckets = [.. Enumerable.Range(0, BucketCount).Select(index => a.Bucket(index) + b.Bucket(index))],
+    };
+
+    public double Bucket(int index) => index < Buckets.Length ? Buckets[index] : 0;
 }

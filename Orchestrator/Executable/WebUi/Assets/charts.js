@@ -209,9 +209,13 @@ function figuresOf(history) {
             line('In', history.NetworkIn),
             line('Out', history.NetworkOut, '--warn-fill'),
         ]),
-        history.Requests.some(Boolean)
-            ? figure('Requests per second', plain, false, [line('Requests', history.Requests)])
+        history.Requests.some(Boolean) || history.Errors?.some(Boolean)
+            ? figure('Requests per second', plain, false, [
+                  line('Requests', history.Requests),
+                  ...(history.Errors ? [line('Errors (5xx)', history.Errors, '--bad')] : []),
+              ])
             : [],
+        history.P95Ms ? figure('Latency', value => `${plain(value)} ms`, false, [line('P95', history.P95Ms)]) : [],
         figure('Tasks', plain, false, [line('Running', tasks)]),
     ].flat();
 }

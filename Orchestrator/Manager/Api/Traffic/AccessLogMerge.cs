@@ -70,7 +70,8 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         try
         {
             foreach (var feed in feeds.Values)
-                feed.Start(request, ct);
+                // A node that ignores the end time would take the tail from later entries.
+                feed.Start(request.Until is null ? request : request with { Tail = null }, ct);
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);

@@ -19,6 +19,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
     {
         routes.MapGet("/swarmnet/v1/traffic", RatesAsync).Requires(Verb.Read, "usage");
         routes.MapGet("/swarmnet/v1/access-log", StreamAsync).Requires(Verb.Read, "log");
+        routes.MapGet("/swarmnet/v1/access-log/summary", SummarizeAsync).Requires(Verb.Read, "log");
     }
 
     private async Task RatesAsync(HttpContext http)
@@ -43,12 +44,31 @@ internal sealed class TrafficEndpoints(ApiContext context)
         }, ct);
     });
 
+    private Task SummarizeAsync(HttpContext http) => context.WhileManagerAsync(http, async (manager, ct) =>
+    {
+        var log = new AccessLogMerge(manager, RequestOf(http, manager) with { Follow = false });
+        await Respond.BeginAsync(http, "application/json"); // a long log would exceed a client's timeout for headers
+        var summary = new AccessSummary();
+        await log.RunAsync(lines =>
+        {
+            foreach (var line in lines)
+                summary.Add(line);
+            return Task.CompletedTask;
+        }, ct);
+        using var buffer = new PoolingArrayBufferWriter<byte>();
+        Respond.Write(buffer, summary.ToDto(), TrafficJson.Wire.AccessSummaryDto);
+        await http.Response.BodyWriter.WriteAsync(buffer.WrittenMemory, ct);
+    });
+
     private static AccessLogStreamRequest RequestOf(HttpContext http, ManagerContext manager)
     {
         var (state, since, name) = (manager.State, http.Timestamp("since"), http.Argument("service"));
         var tail = http.Argument("tail") == "all" ? null : http.Number("tail", "line");
         if (tail > MaxTail)
             throw ApiException.Bad($"tail must be at most {MaxTail}, or all");
+        var until = http.Timestamp("until");
+        if (until is not null && http.Flag("follow"))
+            throw ApiException.Bad("follow and until cannot be used together");
         // An earlier namespace of this name belonged to another team.
         if (manager.Namespace.Length > 0
             && state.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace) is { } ns
@@ -59,6 +79,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
             Namespace = manager.Namespace,
             ServiceId = name.Length == 0 ? "" : ProxiedService(state, name).Id.Value,
             Since = since,
+            Until = until,
             Statuses =
             [
                 .. http.Argument("status").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ParseStatus)

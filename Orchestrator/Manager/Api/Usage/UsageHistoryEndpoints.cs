@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Usage.History;
 using Orchestrator.Control.Usage.Recommending;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
@@ -29,8 +30,9 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var service = Lookups.Service(manager.State, http.RouteText("id"));
         var (key, read) = (HistoryRow.KeyOf(service.Id), ReaderOf(http, manager));
         var (usage, deploymentsAndScalings) = (read(key), read(HistoryRow.AnnotationKeyOf(key)));
+        var responses = GatewayRules.UsesProxy(service.Spec) ? ResponseSeries.Read(service.Id, read) : null;
         return Respond.JsonAsync(
-            http, UsageHistoryMapper.ToDto(service, usage, deploymentsAndScalings),
+            http, UsageHistoryMapper.ToDto(service, usage, deploymentsAndScalings, responses),
             UsageHistoryJson.Wire.UsageHistoryDto);
     }
 

@@ -7,13 +7,18 @@ namespace Orchestrator.Manager.Api.Usage;
 internal static class UsageHistoryMapper
 {
     /// <param name="annotations">the service's deployment and scaling events, which charts show as annotations</param>
-    public static UsageHistoryDto ToDto(Service service, UsageTimeline usage, UsageTimeline annotations)
+    /// <param name="responses">null unless the service uses the proxy</param>
+    public static UsageHistoryDto ToDto(
+        Service service, UsageTimeline usage, UsageTimeline annotations, ResponseRates?[]? responses)
     {
         var sizing = ToDto(TaskSizing.Of(service.Spec.Template));
         return ToDto(usage) with
         {
             PeakTaskCpu = Values(usage, UsageMetric.PeakTaskCpu),
             PeakTaskMemory = Values(usage, UsageMetric.PeakTaskMemory),
+            Errors = responses?.Select(rates => Rounded(rates?.Errors)).ToList(),
+            P95Ms = responses?.Select(rates => Rounded(1000 * RequestSums.Quantile(rates?.Buckets ?? [], 0.95)))
+                .ToList(),
             Marks = [.. annotations.Rows.OfType<HistoryRow>().Select(row => ToDto(row.Annotation))],
             Reserved = sizing.Reservations,
             Limit = sizing.Limits,
@@ -73,8 +78,8 @@ internal static class UsageHistoryMapper
     private static long NanoCpusOf(double cores) => (long)Math.Round(cores * 1000) * 1_000_000;
 
     private static double?[] Values(UsageTimeline usage, UsageMetric metric) =>
-    [
-        .. usage.ValuesOf(metric).Select(value =>
-            float.IsNaN(value) ? (double?)null : Math.Round(value, value < 1000 ? 4 : 0)),
-    ];
+        [.. usage.ValuesOf(metric).Select(value => Rounded(value))];
+
+    private static double? Rounded(double? value) =>
+        value is { } known && !double.IsNaN(known) ? Math.Round(known, known < 1000 ? 4 : 0) : null;
 }

@@ -47,6 +47,8 @@ internal sealed class ProxyApplication(
             context.Fail(StatusCodes.Status500InternalServerError, exception.GetType().Name);
         if (context.Upstream is { } upstream)
         {
+            if (context.AttemptCount > 0)
+                upstream.ErrorRate.Record(context.Status, context.HasFailedLate);
             upstream.Counters.Count(context);
             if (context is { Route: { } route, AttemptCount: > 0 })
                 upstream.Failures.Record(route.Spec, context.Status, context.Duration);

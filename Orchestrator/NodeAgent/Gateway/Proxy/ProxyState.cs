@@ -39,6 +39,7 @@ internal sealed class ProxyState(string instance, TimeProvider time)
             IsDraining = IsDraining,
             AwaitsLoadBalancer = Health.AwaitsLoadBalancer,
             FailingRoutes = [.. table.Upstreams.Values.SelectMany(upstream => upstream.Failures.Failing)],
+            ErringServices = [.. table.Upstreams.Where(pair => pair.Value.ErrorRate.IsHigh).Select(pair => pair.Key)],
             Problems = [.. table.Certificates.Problems],
             Requests = [.. upstreams.SelectMany(upstream => upstream.Counters.Requests())],
             Attempts = [.. upstreams.SelectMany(upstream => upstream.Counters.Attempts())],
@@ -46,7 +47,11 @@ internal sealed class ProxyState(string instance, TimeProvider time)
             Unrouted = Interlocked.Read(ref _unrouted),
             Load = !request.WantsLoad ? null : new ProxyLoad
             {
-                Services = [.. table.Upstreams.Values.Select(item => item.Load).Where(load => load.Admitted > 0)],
+                Services =
+                [
+                    .. table.Upstreams.Values.Select(item => item.Load)
+                        .Where(load => load.Admitted > 0 || load.Responses!.Total() > 0),
+                ],
             },
         };
     }

@@ -28,9 +28,13 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
 
     public RouteFailures Failures { get; } = new(time);
 
+    public ErrorRate ErrorRate { get; } = new(time);
+
     public ServiceLoad Load => new()
     {
         Service = _service.Id, InFlight = Volatile.Read(ref _inFlight), Admitted = Interlocked.Read(ref _arrivals),
+        Responses = Counters.Requests().Aggregate(
+            new RequestCounters { Service = _service.Id, Caller = "" }, RequestSums.Plus),
     };
 
     /// <summary>The service has left the configuration.</summary>

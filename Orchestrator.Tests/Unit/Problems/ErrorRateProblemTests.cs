@@ -1,0 +1,61 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Problems;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Tests.Unit.Problems;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ErrorRateProblemTests
+{
+    private readonly ControlPlane _plane = new();
+    private ServiceId _web;
+
+    private IEnumerable<Problem> Problems =>
+        ClusterProblems.Of(_plane.State, new GroupStatus(), _plane.Now).Where(problem => problem.Kind == ProblemKind.Errors);
+
+    [SetUp]
+    public void SetUp()
+    {
+        _plane.AddNode("n1");
+        _web = _plane.AddService("web", 1);
+        _plane.Converge();
+        _plane.AddNode("n2", node => node with
+        {
+            Description = node.Description with { Networking = new() { ErringServices = [_web, new("removed")] } },
+        });
+    }
+
+    [Test]
+    public void A_reported_rate_is_announced_at_once_and_ends_with_its_node()
+    {
+        var problem = Problems.Single();
+        Assert.That((problem.Id, problem.IsCritical), Is.EqualTo(("errors/web", true)));
+        Assert.That(problem.Finding.Detail + problem.Finding.Fix, Does.Contain("through n2").And.Contain("route logs --summary --since 10m web"));
+        Assert.That(new ProblemDebouncer().Decide(_plane.State, [problem], _plane.Now).Changes, Has.Length.EqualTo(1));
+        _plane.SetNodeState("n2", NodeState.Down);
+        Assert.That(Problems, Is.Empty);
+    }
+
+    [Test]
+    public void An_outage_of_the_service_explains_its_errors()
+    {
+        for (var crash = 0; crash < 3; crash++)
+        {
+            _plane.Converge();
+            _plane.Report(_plane.Running(_web)[0], TaskState.Failed, "exit 1");
+            _plane.Settle();
+        }
+        Assert.That(Problems.Single().CauseId, Is.EqualTo("service/web"));
+    }
+
+    [TestCase(0, 2)]
+    [TestCase(1, 0)]
+    public void The_report_is_stored_only_once_all_managers_know_it(int formatsBehind, int stored)
+    {
+        var state = StateStore.After(StateSnapshot.Empty, new Transaction { Format = Transaction.CurrentFormat - formatsBehind }, out _)!;
+        var reported = _plane.State.Node(new NodeId("n2"))!.Description;
+        var connected = NodeChanges.Connected(new Node { Id = new NodeId("n2") }, reported, "192.0.2.1", _plane.Now, state)!;
+        Assert.That(connected.Description.Networking!.ErringServices, Has.Length.EqualTo(stored));
+    }
+}
