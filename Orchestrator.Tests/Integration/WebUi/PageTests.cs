@@ -94,16 +94,23 @@ internal sealed class PageTests
     [Test]
     public async Task The_usage_tab_plots_the_history_with_its_gaps_and_marks()
     {
-        var key = HistoryRow.KeyOf(new ServiceId(await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 0, "sleep", "6000"))));
+        var spec = ServiceSpecs.Service("web", 0, "sleep", "6000");
+        spec["Labels"] = JsonNode.Parse("""{"swarmnet.domain":"web.test","swarmnet.domain.port":"80","swarmnet.domain.tls":"off"}""");
+        var id = new ServiceId(await _daemon.Api.CreateAsync(spec));
+        var key = HistoryRow.KeyOf(id);
         await _daemon.TerminateAsync();
         using (var history = new HistoryStore(Path.Combine(_daemon.DataDirectory, "history"), TimeProvider.System, NullLogger.Instance))
         {
             var start = HistoryTier.Floor(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() - 3600, 60);
-            history.Append(HistoryTier.All[1], start,
+            List<HistoryRow> rows =
             [
                 HistoryRow.Of(key, [1.5f, 1 << 26, 0, 0, 0, 3, 1, 1 << 25, 1, 0, 0]),
                 HistoryRow.Of(key, ChartAnnotation.Scaling(start, 1, 3).MergeWith(ChartAnnotation.Deployment(start, 7))),
-            ]);
+            ];
+            var responses = new ResponseSeries(id);
+            responses.Add(new ResponseRates { Errors = 2, Buckets = [0, 0, 8] });
+            responses.EndStep(rows);
+            history.Append(HistoryTier.All[1], start, rows.OrderBy(row => row.Key).ToArray());
         }
         await _daemon.StartAgainAsync();
         var page = await OpenAsync("services/web");
@@ -118,6 +125,8 @@ internal sealed class PageTests
         await Expect(cpu.Locator("canvas")).ToBeVisibleAsync();
         await cpu.GetByRole(AriaRole.Application).PressAsync("Home");
         await Expect(cpu).ToContainTextAsync("Used no data");
+        await Expect(page.GetByRole(AriaRole.Figure).Filter(new() { HasText = "Requests per second" })).ToContainTextAsync("Errors (5xx)");
+        await Expect(page.GetByRole(AriaRole.Figure).Filter(new() { HasText = "Latency" })).ToContainTextAsync("max 4.88 ms");
     }
 
     [Test]

@@ -75,6 +75,16 @@ public sealed class EventDetailTests
     }
 
     [Test]
+    public void A_task_on_a_dead_node_is_reported_as_lost_once()
+    {
+        Start();
+        _plane.AddNode("n2");
+        _plane.SetNodeState("n1", NodeState.Down);
+        _plane.Converge();
+        Assert.That(Events("task"), Is.EqualTo(["lost node=n1 reason=its node was down or removed service=web", "running node=n2 service=web"]));
+    }
+
+    [Test]
     public void A_task_that_fails_by_itself_has_only_its_error()
     {
         Start();

@@ -25,7 +25,7 @@ public sealed class EventPatternTests
         + "service-name, volume-move, backup-policy, backup, plugin, problem. Did you mean task?")]
     [TestCase("service.failed", "'service.failed': unknown action 'failed': expected one of create, update, remove, scale, scale-status")]
     [TestCase("task.faild", "'task.faild': unknown action 'faild': expected one of running, complete, shutdown, failed, rejected, "
-        + "orphaned, preempt, hold. Did you mean failed?")]
+        + "orphaned, preempt, hold, lost. Did you mean failed?")]
     public void A_pattern_that_can_never_match_is_explained(string pattern, string problem) =>
         Assert.That(EventPattern.ProblemOf(pattern), Is.EqualTo(problem));
 }

@@ -38,15 +38,10 @@ public sealed class ErrorRateProblemTests
     }
 
     [Test]
-    public void An_outage_of_the_service_explains_its_errors()
+    public void An_outage_of_the_service_or_its_domain_explains_its_errors([Values] bool isRoute)
     {
-        for (var crash = 0; crash < 3; crash++)
-        {
-            _plane.Converge();
-            _plane.Report(_plane.Running(_web)[0], TaskState.Failed, "exit 1");
-            _plane.Settle();
-        }
-        Assert.That(Problems.Single().CauseId, Is.EqualTo("service/web"));
+        var outage = Problem.Of(isRoute ? ProblemKind.Route : ProblemKind.Service, _plane.State.Service(_web)!, new(Severity.Error, "", ""));
+        Assert.That(ProblemCauses.Link(_plane.State, [outage, Problems.Single()]).Last().CauseId, Is.EqualTo(outage.Id));
     }
 
     [TestCase(0, 2)]

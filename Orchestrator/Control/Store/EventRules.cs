@@ -13,6 +13,9 @@ internal static class EventRules
 {
     private const int MaxErrorLength = 300;
 
+    /// <summary>The managers have given up a task whose node cannot report its state.</summary>
+    private const string Lost = "lost";
+
     private static readonly ImmutableArray<string> LifecycleActions = ["create", "update", "remove"];
 
     public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, ServiceAttributes) with
@@ -30,7 +33,7 @@ internal static class EventRules
         [
             .. Enum.GetValues<TaskState>().Where(state => state is >= TaskState.Running and not TaskState.Remove)
                 .Select(state => state.Name()),
-            QueueEvents.Preempt, QueueEvents.Hold,
+            QueueEvents.Preempt, QueueEvents.Hold, Lost,
         ],
         EmitTask);
 
@@ -86,6 +89,10 @@ internal static class EventRules
                 attributes = attributes.SetItem("reason", Truncate(reason));
             batch.Add(Table.Tasks, state.Name(), task.Key, attributes);
         }
+        if (task.StopCause == StopCause.NodeLost && !state.IsTerminal()
+            && batch.Before.Task(task.Id)?.StopCause != StopCause.NodeLost)
+            batch.Add(Table.Tasks, Lost, task.Key,
+                IdentityOf(task, batch.After, task.NodeId).Add("reason", Truncate(StopReasons.Of(task, batch.After)!)));
         QueueEvents.EmitTask(batch, task);
     }
 

@@ -24,6 +24,7 @@ internal static class StopReasons
             StopCause.Constraints => "its node no longer met the placement constraints",
             StopCause.Duplicate => "another task had taken its place",
             StopCause.RunEnded => "its job run had ended",
+            _ when task.Status is { State: TaskState.Orphaned, Error.Length: 0 } => task.Status.Message,
             _ => null, // the other causes evict the task, with a reason
         };
     }
