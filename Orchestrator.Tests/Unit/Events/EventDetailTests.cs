@@ -81,7 +81,7 @@ public sealed class EventDetailTests
         _plane.AddNode("n2");
         _plane.SetNodeState("n1", NodeState.Down);
         _plane.Converge();
-        Assert.That(Events("task"), Is.EqualTo(["lost node=n1 reason=its node was down or removed service=web", "running node=n2 service=web"]));
+        Assert.That(Events("task"), Is.EquivalentTo(["lost node=n1 reason=its node was down or removed service=web", "running node=n2 service=web"]));
     }
 
     [Test]

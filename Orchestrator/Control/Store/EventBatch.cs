@@ -1,5 +1,3 @@
-using Orchestrator.Core.StoredData;
-
 namespace Orchestrator.Control.Store;
 
 internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, DateTimeOffset at)
@@ -11,7 +9,7 @@ internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, Date
     public StateSnapshot After => after;
 
     /// <summary>Whether events say what changed and why. Managers of earlier formats derive less.</summary>
-    public bool HasDetails => after.Format >= Formats.DataDefaults;
+    public bool HasDetails { get; init; }
 
     public void Add(Table table, string action, string subject, ImmutableSortedDictionary<string, string> attributes) =>
         (_events ??= []).Add(new ClusterEvent

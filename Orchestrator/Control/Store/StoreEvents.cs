@@ -11,7 +11,7 @@ internal static class StoreEvents
         // Version 0.1 recorded no events. After the upgrade, all managers start an empty event log at the same index.
         if (before.Format < Formats.Events && after.Format >= Formats.Events && before.Cluster is not null)
             return EventLog.After(after.Index, at);
-        var batch = new EventBatch(before, after, at);
+        var batch = new EventBatch(before, after, at) { HasDetails = after.Format >= Formats.DataDefaults };
         var hasClusterEvents = after.Format >= Formats.DataDefaults;
         foreach (var change in LastChangePerObject(transaction))
             if (change.Kind != ChangeKind.Precondition && (hasClusterEvents || change.Table != Table.Clusters))

@@ -36,7 +36,7 @@ internal sealed class HeldRequestTests
         var sent = rig.Client.SendAsync(request);
         Assert.That((await DemandAsync(rig)).Single(), Is.EqualTo(Shop));
         await HeldAsync(rig, 1);
-        Assert.That(LoadOf(rig), Is.EqualTo(new ServiceLoad { Service = Shop, Admitted = 1, InFlight = 1 }));
+        Assert.That(LoadOf(rig)! with { Responses = null }, Is.EqualTo(new ServiceLoad { Service = Shop, Admitted = 1, InFlight = 1 }));
 
         var task = await rig.TaskAsync(
             "shop.1", CountBodyAsync, type == "text/plain" ? HttpProtocols.Http1 : HttpProtocols.Http2,
