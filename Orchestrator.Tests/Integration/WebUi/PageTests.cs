@@ -27,12 +27,14 @@ internal sealed class PageTests
     }
 
     [SetUp]
-    public async Task StartAsync()
+    public Task StartAsync() => StartDaemonAsync([]);
+
+    private async Task StartDaemonAsync(ImmutableArray<string> prefix)
     {
         // A fixed port that survives restarts, as in production.
         _daemon = await DaemonProcess.StartAsync(new DaemonSetup
         {
-            Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{ReservedPort.Next()}"],
+            Prefix = prefix, Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{ReservedPort.Next()}"],
         });
         await _daemon.InitAsync();
     }
@@ -94,6 +96,9 @@ internal sealed class PageTests
     [Test]
     public async Task The_usage_tab_plots_the_history_with_its_gaps_and_marks()
     {
+        // With these capabilities, a domain would start a proxy and take port 80 of this machine.
+        await _daemon.DisposeAsync();
+        await StartDaemonAsync(Environment.IsPrivilegedProcess ? ["setpriv", "--bounding-set=-net_admin,-sys_admin"] : []);
         var spec = ServiceSpecs.Service("web", 0, "sleep", "6000");
         spec["Labels"] = JsonNode.Parse("""{"swarmnet.domain":"web.test","swarmnet.domain.port":"80","swarmnet.domain.tls":"off"}""");
         var id = new ServiceId(await _daemon.Api.CreateAsync(spec));
