@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Integration.Backups;
 [NonParallelizable]
 internal sealed class RestoreTestTests : ManualTests
 {
-    private const string Psql = "swarmnet exec db psql -U postgres -v ON_ERROR_STOP=1 -At";
+    private const string Psql = "swarmnet exec -e PGOPTIONS=--synchronous_commit=local db psql -U postgres -v ON_ERROR_STOP=1 -At";
     private const string Status = "swarmnet volume backup --show data | grep 'Last restore'";
     private const string Proven = @"^Last restore:\s+[^;:]+ ago\s*$";
     private const string Server = "docker ps -aq -f label=swarmnet.restore-test";
@@ -25,7 +25,9 @@ internal sealed class RestoreTestTests : ManualTests
     {
         await StartClusterAsync(hosts: 1);
         await LoadImagesAsync("images");
-        await CreateAsync("--secret pw -e POSTGRES_PASSWORD_FILE=/run/secrets/pw --mount src=data,dst=/var/lib/postgresql/data postgres:17");
+        await RunAsync("printf short | swarmnet secret create pin -"); // it must not hide the loader's error
+        await CreateAsync("--secret pw --secret pin -e POSTGRES_PASSWORD_FILE=/run/secrets/pw --mount src=data,dst=/var/lib/postgresql/data "
+            + "postgres:17 postgres -c synchronous_standby_names=absent");
         await AwaitAsync("swarmnet exec db pg_isready -h 127.0.0.1", "accepting");
         const string Live = "docker ps -aq --no-trunc -f name=db; docker volume ls -q; swarmnet service ls -q";
         var before = await RunAsync(Live);

@@ -161,6 +161,31 @@ internal sealed class PasswordRotationTests
         Assert.That((result.IsRepositoryMissing, _keys.Count), Is.EqualTo((true, 0)));
     }
 
+    [Test]
+    public async Task A_listing_is_repeated_once_if_a_rotation_may_have_removed_a_key([Values] bool isRotating)
+    {
+        await BackUpAsync("a");
+        Rotate(isRotating ? 1 : 0);
+        var failures = 1;
+        var client = new RepositoryClient(_plane.State, "", new NodeId("a"), (request, _) =>
+            Task.FromResult(failures-- > 0 ? new() { Error = "keys/f9ce: no such file" } : Execute("a", request)));
+
+        var result = await client.RunAsync(Folder, new() { Operation = ResticOperation.List }, default);
+
+        Assert.That(result.Error.Length == 0, Is.EqualTo(isRotating));
+    }
+
+    [Test]
+    public async Task A_rehearsal_adds_no_key()
+    {
+        await BackUpAsync("a");
+        Rotate(1);
+        _plane.ChangeCluster(cluster => cluster with { Restores = [new() { Id = "restored", HoldsSchedules = true }] });
+
+        Assert.That(RepositoryPasswords.NodeFor(_plane.State, RepositoryPasswords.Pending(_plane.State).Single(), new NodeId("a")), Is.Null);
+        Assert.That(PasswordProblems.Of(_plane.State).Single().Finding.ToString(), Does.Contain("resumed"));
+    }
+
     private void Rotate(int times)
     {
         for (var count = 0; count < times; count++)

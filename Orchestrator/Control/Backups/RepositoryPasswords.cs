@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Upgrades;
 
@@ -57,10 +58,15 @@ public static class RepositoryPasswords
         where known.IsShared || known.NodeId is null || MayReceiveSecrets(state.Node(known.NodeId), policy)
         select new PendingPassword(known, policy);
 
+    /// <summary>A restored cluster may be a rehearsal, whose password the original has revoked since.</summary>
+    public static bool MayAddKeys(StateSnapshot state) => !ScheduleHold.IsActive(state);
+
     /// <returns>the node that can add the password now; null if there is none, or a run uses the repository</returns>
     public static NodeId? NodeFor(StateSnapshot state, PendingPassword pending, NodeId leader)
     {
         var known = pending.Repository;
+        if (!MayAddKeys(state))
+            return null;
         if (state.All(StoredKinds.BackupRuns).Values.Any(run => run.Settings.Repository.Location == known.Location
             && !run.IsFinished && run.Phase != BackupPhase.Queued))
             return null;

@@ -14,7 +14,8 @@ internal static class PostgresScripts
 
     public const string Dump = "exec pg_dumpall -w --clean --if-exists";
 
-    /// <summary>A failure of sed must not look like the end of the dump.</summary>
+    /// <summary>A failure of sed must not look like the end of the dump. No commit waits for a standby, which cannot
+    /// reach the server during a load.</summary>
     public const string Restore = Roles + Databases + Functions + Timescale + """
         {
           cat <<'END'
@@ -24,14 +25,18 @@ internal static class PostgresScripts
         END
           LC_ALL=C sed -E -e '/^COPY .* FROM stdin;$/,/^\\\.$/b' -e "$roles" -e "$databases" -e "$functions" \
             -e "$timescale" || echo 'the dump could not be read;'
-        } | PGOPTIONS='-c client_min_messages=error' psql -Xqw -v ON_ERROR_STOP=1 -o /dev/null -d postgres
+        } | PGOPTIONS='-c client_min_messages=error -c synchronous_commit=local' \
+          psql -Xqw -v ON_ERROR_STOP=1 -o /dev/null -d postgres
         """;
 
     /// <summary>The roles precede the first \connect. They are not dropped, because the session uses one and newer
-    /// databases may need others. Their present passwords stay, which the clients have now.</summary>
+    /// databases may need others. Their present passwords stay, which the clients have now. Tablespaces stay too,
+    /// because the database postgres may use one until it is dropped later.</summary>
     private const string Roles = """
         roles='1,/^\\connect /{
-          /^DROP ROLE /d
+          /^DROP (ROLE|TABLESPACE) /d
+          s/^CREATE TABLESPACE (.*) OWNER .*;$/SELECT $new$&$new$\
+            WHERE NOT EXISTS (SELECT FROM pg_tablespace WHERE quote_ident(spcname) = $name$\1$name$) \\gexec/
           s/^CREATE ROLE .*;$/DO $role$ BEGIN & EXCEPTION WHEN duplicate_object THEN NULL; END $role$;/
           /^\\connect /i\
         SELECT format($$ALTER ROLE %I PASSWORD %L$$, rolname, rolpassword) FROM pg_temp.kept \\gexec

@@ -27,7 +27,10 @@ internal static class PasswordProblems
             + (node is null ? "" : $" on node {node.Description.Hostname}") + " yet"
             + (known.Error.Length > 0 ? $": {known.Error}" : ""),
             "without this cluster, its backups may need the earlier password",
-            "keep the earlier password until swarmnet has added the new one, which it retries every few minutes");
+            "keep the earlier password until swarmnet has added the new one, "
+            + (RepositoryPasswords.MayAddKeys(state)
+                ? "which it retries every few minutes"
+                : "which it does once the schedules are resumed"));
         return new Problem(ProblemKind.Backup, $"password/{StableHash.Of(known.Key):x16}", finding)
         {
             Namespace = policy.IsCluster ? null : policy.Namespace,

@@ -46,6 +46,8 @@ public sealed class TestPlacement(StateSnapshot state, TestedDump dump)
         var name = node.Description.Hostname;
         if (NodeEligibility.RejectionOf(node, dump.Spec) is { } rejection)
             return rejection;
+        if (node.IsDiskFull)
+            return $"the disk of node {name} is full";
         if (!node.IsSchedulable || node.Description.Runtime == NodeDescription.ProcessRuntime)
             return $"node {name} accepts no new containers";
         if (!node.RunsTestServers())

@@ -64,7 +64,8 @@ internal sealed class BackupStep(
         var isPreparing = run.Phase == BackupPhase.Preparing;
         return new(state, ns, node, new ResticExchange(context.Streams, context.Time).Sender(node))
         {
-            AddsKey = isPreparing && !run.IsRestore, Opened = isPreparing ? Opened : null,
+            AddsKey = isPreparing && !run.IsRestore && RepositoryPasswords.MayAddKeys(state),
+            Opened = isPreparing ? Opened : null,
         };
     }
 
@@ -93,7 +94,10 @@ internal sealed class BackupStep(
     /// <summary>The database's dump or load command, in a task that mounts the node's copy of the volume.</summary>
     private DumpCommand CommandOf(BackupSettings settings) => new(
         context.Streams, state, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy),
-        settings.Command);
+        settings.Command)
+    {
+        IsPresetLoader = settings.Preset.Length > 0 && settings.Command.SequenceEqual(settings.RestoreCommand),
+    };
 
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)
     {

@@ -18,6 +18,10 @@ internal sealed class DumpCommand(
     private string _errors = "";
     private long _exported;
 
+    /// <summary>A preset's loader never prints its password, and its errors are too varied to guess a secret from
+    /// their absence. They are therefore withheld only if they contain a short secret.</summary>
+    public bool IsPresetLoader { get; init; }
+
     /// <summary>Null until the command has exited.</summary>
     public int? ExitCode { get; private set; }
 
@@ -113,7 +117,14 @@ internal sealed class DumpCommand(
                 return "";
             secrets.Add(Encoding.UTF8.GetString(secret.Data.Span));
         }
-        return OutputRedaction.Redact(_errors.Trim(), secrets, mayBeTruncated: _errors.Length == MaxErrorLength);
+        var (output, isTruncated) = (_errors.Trim(), _errors.Length == MaxErrorLength);
+        if (!IsPresetLoader)
+            return OutputRedaction.Redact(output, secrets, isTruncated);
+        if (isTruncated) // it may begin with the end of a short secret
+            output = output[Math.Min(output.Length, ShortSecrets.SafeLength)..];
+        secrets.RemoveAll(secret =>
+            ShortSecrets.IsShort(secret.Trim()) && !output.Contains(secret.Trim(), StringComparison.Ordinal));
+        return OutputRedaction.Redact(output, secrets, isTruncated);
     }
 
     private static async Task<TaskFrame> ReceiveAsync(TaskChannel channel, CancellationToken ct)

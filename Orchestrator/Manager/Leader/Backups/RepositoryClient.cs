@@ -69,6 +69,8 @@ internal sealed class RepositoryClient(StateSnapshot state, string ns, NodeId no
         {
             request = WithAccess(request, repository, password);
             result = await SendAsync(request, ct);
+            if (MayHaveLostKey(repository, request, result))
+                result = await SendAsync(request, ct);
             if (!result.IsWrongPassword)
                 break;
         }
@@ -92,6 +94,12 @@ internal sealed class RepositoryClient(StateSnapshot state, string ns, NodeId no
         _workingPasswords[repository] = opened.Password;
         return result;
     }
+
+    /// <summary>restic fails if a key that it has listed is removed before it reads it, as in a rotation.</summary>
+    private bool MayHaveLostKey(BackupRepository repository, ResticStreamRequest request, ResticResult result) =>
+        request.Operation == ResticOperation.List
+        && result is { Error.Length: > 0, IsWrongPassword: false, IsRepositoryMissing: false }
+        && PasswordsOf(repository).Length > 1 && !RepositoryPasswords.IsConfirmed(state, ns, repository, node);
 
     private async Task<ResticResult> SendAsync(ResticStreamRequest request, CancellationToken ct)
     {

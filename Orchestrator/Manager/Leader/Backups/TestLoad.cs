@@ -49,7 +49,8 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
         {
             if (!await AwaitServerAsync(deadline.Token))
                 return NotStarted(server.Report.Message.Length > 0 ? server.Report.Message : _probeError);
-            var command = CommandOf(_preset.RestoreCommand);
+            var command =
+                new DumpCommand(context.Streams, state, Target, _preset.RestoreCommand) { IsPresetLoader = true };
             try
             {
                 return await LoadUnlessStuckAsync(command, deadline.Token);
@@ -113,7 +114,7 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
         _probeError = "";
         try
         {
-            await CommandOf(_preset.Command).ExportAsync(
+            await new DumpCommand(context.Streams, state, Target, _preset.Command).ExportAsync(
                 (data, _) => (bytes += data.Length) > enoughBytes ? enough.CancelAsync() : Task.CompletedTask,
                 deadline.Token);
             return new(bytes, IsComplete: true);
@@ -200,8 +201,6 @@ internal sealed class TestLoad(BackupContext context, StateSnapshot state, Teste
             return new() { Error = e.Message };
         }
     }
-
-    private DumpCommand CommandOf(ImmutableArray<string> command) => new(context.Streams, state, Target, command);
 
     private readonly record struct DumpSize(long Bytes, bool IsComplete);
 }
