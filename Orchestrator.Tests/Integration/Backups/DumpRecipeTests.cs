@@ -51,6 +51,22 @@ internal sealed class DumpRecipeTests : ManualTests
     }
 
     [Test]
+    public async Task A_table_in_a_tablespace_is_restored()
+    {
+        const string Location = "/var/lib/postgresql/data/fast";
+        await StartAsync("images", $"{Postgres} postgres:17");
+        await AwaitAsync("swarmnet exec db pg_isready -h 127.0.0.1", "accepting");
+        await RunEachAsync($"""
+            swarmnet exec -u postgres db mkdir {Location}
+            {Psql} -c "create tablespace fast location '{Location}'" -c 'create table orders tablespace fast as select generate_series(1, 100)'
+            swarmnet volume backup --dump postgres data; swarmnet volume backup data
+            {Psql} -c 'delete from orders'
+            swarmnet volume restore data
+            """);
+        await AwaitAsync($"{Psql} -c 'select count(*) from orders'", "^100$");
+    }
+
+    [Test]
     public async Task The_dump_of_the_cluster_sample_is_restored()
     {
         await StartAsync("images", $"{Postgres} -e PGUSER=postgres --mount type=bind,ro,dst=/dump-app,"

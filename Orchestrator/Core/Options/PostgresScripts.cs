@@ -16,30 +16,47 @@ internal static class PostgresScripts
 
     /// <summary>A failure of sed must not look like the end of the dump. No commit waits for a standby, which cannot
     /// reach the server during a load.</summary>
-    public const string Restore = Roles + Databases + Functions + Timescale + """
+    public const string Restore = Roles + Tablespaces + Databases + Functions + Timescale + """
         {
           cat <<'END'
         CREATE TEMP TABLE kept AS SELECT rolname, rolpassword FROM pg_authid WHERE rolpassword IS NOT NULL;
         SELECT CASE WHEN current_setting('server_version_num')::int < 130000 THEN '' ELSE 'WITH (FORCE)' END AS force,
           'public, swarmnet_load' AS path \gset
         END
-          LC_ALL=C sed -E -e '/^COPY .* FROM stdin;$/,/^\\\.$/b' -e "$roles" -e "$databases" -e "$functions" \
-            -e "$timescale" || echo 'the dump could not be read;'
+          LC_ALL=C sed -E -e '/^COPY .* FROM stdin;$/,/^\\\.$/b' -e "$roles" -e "$tablespaces" -e "$databases" \
+            -e "$functions" -e "$timescale" || echo 'the dump could not be read;'
         } | PGOPTIONS='-c client_min_messages=error -c synchronous_commit=local' \
           psql -Xqw -v ON_ERROR_STOP=1 -o /dev/null -d postgres
         """;
 
     /// <summary>The roles precede the first \connect. They are not dropped, because the session uses one and newer
-    /// databases may need others. Their present passwords stay, which the clients have now. Tablespaces stay too,
-    /// because the database postgres may use one until it is dropped later.</summary>
+    /// databases may need others. Their present passwords stay, which the clients have now.</summary>
     private const string Roles = """
         roles='1,/^\\connect /{
-          /^DROP (ROLE|TABLESPACE) /d
-          s/^CREATE TABLESPACE (.*) OWNER .*;$/SELECT $new$&$new$\
-            WHERE NOT EXISTS (SELECT FROM pg_tablespace WHERE quote_ident(spcname) = $name$\1$name$) \\gexec/
+          /^DROP ROLE /d
           s/^CREATE ROLE .*;$/DO $role$ BEGIN & EXCEPTION WHEN duplicate_object THEN NULL; END $role$;/
           /^\\connect /i\
         SELECT format($$ALTER ROLE %I PASSWORD %L$$, rolname, rolpassword) FROM pg_temp.kept \\gexec
+        }'
+
+        """;
+
+    /// <summary>Tablespaces stay, because the database postgres is dropped only later. A missing one needs \gexec,
+    /// which a newer dump forbids until its key is given.</summary>
+    private const string Tablespaces = """
+        tablespaces='1,/^\\connect /{
+          /^\\restrict /h
+          /^DROP TABLESPACE /d
+          /^CREATE TABLESPACE .* OWNER .*;$/{
+            s/^CREATE TABLESPACE (.*) OWNER .*/SELECT $new$&$new$\
+              WHERE NOT EXISTS (SELECT FROM pg_tablespace WHERE quote_ident(spcname) = $name$\1$name$)/
+            G
+            s/\n$/ \\gexec/
+            s/\n\\restrict (.*)$/\
+        \\unrestrict \1\
+        \\gexec\
+        \\restrict \1/
+          }
         }'
 
         """;
