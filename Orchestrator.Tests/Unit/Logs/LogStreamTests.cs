@@ -29,7 +29,9 @@ internal sealed class LogStreamTests
         _rig.Start(manager.Address);
         _session = await manager.SessionAsync();
         await _session.SendAsync(Assignments.Complete(1, Assignments.Of(1), Assignments.Of(2)));
-        await Eventually.TrueAsync(() => _rig.Runtime.CountOf("inspect") == 2, "both tasks run");
+        await Eventually.TrueAsync( // a resync may inspect a container again
+            () => _rig.Runtime.Calls.Where(call => call.StartsWith("inspect ", StringComparison.Ordinal)).Distinct().Count() == 2,
+            "both tasks run");
     }
 
     [TearDown]

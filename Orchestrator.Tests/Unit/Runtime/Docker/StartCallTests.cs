@@ -42,7 +42,8 @@ internal sealed class StartCallTests
     {
         await using var rig = await new WorkerRig().StartAsync();
         (rig.Runtime.InspectsCreated, rig.Runtime.Claim) = (isInspected, new() { Target = "/data" });
-        rig.Worker.Apply(Assignments.Complete(1, Assignments.Writer() with { Desired = TaskState.Ready }));
+        // A complete set would start a resync, whose listing may cause an inspection.
+        rig.Worker.Apply(new AssignmentSet { Put = [Assignments.Writer() with { Desired = TaskState.Ready }] });
         await rig.UntilAsync(1, TaskState.Ready);
         Assert.That((rig.Runtime.CountOf("inspect"), rig.StatusOf(1)!.Claim?.Target), Is.EqualTo((isInspected ? 0 : 1, "/data")));
     }

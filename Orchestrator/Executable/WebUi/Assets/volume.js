@@ -190,7 +190,7 @@ function restore(volume, target, snapshot) {
         ],
         danger: volume.Name,
         fields: snapshot.Kind === 'dump' ? [ForceField] : [],
-        command: ({ force }) => [
+        command: (/** @type {{force?: unknown}} */ { force }) => [
             'volume',
             'restore',
             `--snapshot=${idOf(snapshot)}`,
