@@ -4,6 +4,7 @@ using Orchestrator.Core.Plugins;
 using Orchestrator.NodeAgent.Clustering;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
+using Orchestrator.NodeAgent.LogArchive;
 using Orchestrator.NodeAgent.Logs.Otlp;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Dns;
@@ -52,6 +53,7 @@ public sealed partial class Agent : IDisposable
     private readonly UsageSampler _usage;
     private readonly StreamServer _streams;
     private readonly SinkLoops _logSinks;
+    private readonly ArchiveCollector _archive;
     private readonly TaskLogExport _logExport;
     private readonly ILogger _log;
 
@@ -68,7 +70,11 @@ public sealed partial class Agent : IDisposable
             Changed = () => _sessions!.Wake(), Recovered = OnEngineRecovered,
             Unavailable = outage => _worker!.Apply(outage),
         });
-        _runtimeCalls = new RuntimeCalls(context, _lister, () => _engineMonitor.Current);
+        _archive = new ArchiveCollector(context, () => runners!.Records(), () => _managers!);
+        _runtimeCalls = new RuntimeCalls(context, _lister, () => _engineMonitor.Current)
+        {
+            BeforeRemoval = _archive.SaveOutputAsync,
+        };
         runners = new RunnerTable(context, _runtimeCalls, new TaskRunnerEvents
         {
             Changed = TaskChanged,
@@ -100,7 +106,7 @@ public sealed partial class Agent : IDisposable
             _engineMonitor.OnNetworkingOrImagesChanged();
             _imageGuard.ImagesChanged();
         };
-        _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
+        _streams = new StreamServer(context, new StreamHandlers(context, runners, _images, _archive).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _engineMonitor.Current.RunsContainers);
         _worker = new Worker(context, runners, outbox, _lister) { ListFailed = _engineMonitor.RequestRefresh };
         _managers = new ManagerList(context.Options.Managers, context.Options.BootstrapManagers);
@@ -175,6 +181,7 @@ public sealed partial class Agent : IDisposable
             _volumes.WatchAsync(stop.Token), _volumes.RunRemovalsAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.WriteIdentitiesAsync(stop.Token),
             _imageGuard.RunAsync(stop.Token), _checkSocket.RunAsync(stop.Token), _logExport.RunAsync(stop.Token),
+            _archive.RunAsync(stop.Token),
         ];
         await AwaitAllAsync(loops, stop);
         ct.ThrowIfCancellationRequested();
@@ -188,6 +195,7 @@ public sealed partial class Agent : IDisposable
     /// <exception cref="RuntimeException">the runtime does not respond</exception>
     public async Task StopAllTasksAsync(CancellationToken ct)
     {
+        var reachesManagers = HasSession && !_sessions.IsRemoved;
         if (!_sessions.IsRemoved && _worker.LeaveLoadBalancing("its node is leaving the cluster"))
             await Task.Delay(TaskStepper.PropagationDelay, _context.Clock, ct);
         try
@@ -200,6 +208,8 @@ public sealed partial class Agent : IDisposable
             throw;
         }
         await _worker.StopAllAsync(ct);
+        if (reachesManagers)
+            await _archive.SendAllAsync(ct);
         await _imageGuard.ReleaseAsync(ct);
     }
 
@@ -260,6 +270,7 @@ public sealed partial class Agent : IDisposable
         _trust.SetDesired(_managers.Settings.Trust);
         _usage.SetPeriod(_managers.Settings.UsagePeriod);
         _renewal.Wake();
+        _archive.OnSettingsChanged();
     }
 
     private void OnEngineRecovered()
@@ -273,6 +284,7 @@ public sealed partial class Agent : IDisposable
     {
         _stateFile.Changed();
         _ports.Refresh();
+        _archive.OnTaskChanged();
     }
 
     private void OnNetworkChanged()

@@ -38,6 +38,9 @@ public sealed record AgentContext(
     /// <summary>The transport for a stream id; null unless the manager in this process awaits the stream.</summary>
     public Func<string, Stream?> ConnectLocally { get; init; } = _ => null;
 
+    /// <summary>For the advertised address of the manager in this process, its local one; otherwise null.</summary>
+    public Func<string, string?> LocalAddressOf { get; init; } = _ => null;
+
     /// <summary>Null outside of the daemon.</summary>
     internal PluginHost? PluginHost { get; init; }
 

@@ -4,6 +4,9 @@ namespace Orchestrator.NodeAgent;
 
 public sealed record AgentOptions
 {
+    /// <summary>In the data directory: the batches for the log archive.</summary>
+    public const string SpoolFolder = "log-spool";
+
     /// <summary>The agent's own directory. It must exist, and be readable by its owner only.</summary>
     public required string DataDirectory { get; init; }
 

@@ -163,7 +163,7 @@ public sealed class ListingTests
         var outcome = await CliRun.RunAsync(daemon, "service", "logs", "--tail", "5", "web");
         Assert.That(outcome.Out, Is.EqualTo("web.1.new@      | hello world\n"));
         Assert.That(outcome.Error, Is.EqualTo("web.1.new@      | oh\n"));
-        Assert.That(daemon.Seen.Last().Query, Is.EqualTo("?stdout=1&stderr=1&tail=5&details=1"));
+        Assert.That(daemon.Seen.Last().Query, Is.EqualTo("?stdout=1&stderr=1&tail=5&details=1&gaps=1"));
         Assert.That(outcome.ExitCode, Is.Zero);
     }
 

@@ -24,7 +24,7 @@ public sealed class EventsTests
             ["events", "--since", "1700000000", "--until", "1700000100", "--filter", "type=task", .. format is null ? [] : (string[])["--format", format]]);
         Assert.That(outcome.Out, Is.EqualTo(expected));
         Assert.That(daemon.Seen.Single().Query, Is.EqualTo(
-            "?since=1700000000&until=1700000100&filters=%7B%22type%22%3A%7B%22task%22%3Atrue%7D%7D&tasks=1"));
+            "?since=1700000000&until=1700000100&filters=%7B%22type%22%3A%7B%22task%22%3Atrue%7D%7D&tasks=1&gaps=1"));
     }
 
     [Test]
@@ -40,7 +40,7 @@ public sealed class EventsTests
         };
         var outcome = await CliRun.RunAsync(context => context, ["-H", daemon.Address, "events", "--since", "5-0"], [], enough.Token);
         Assert.That(daemon.Seen.Select(seen => seen.Query),
-            Is.EqualTo(new[] { "?after=5-0&tasks=1", "?after=7-1&tasks=1", "?after=7-1&tasks=1", "?after=9-0&tasks=1" }));
+            Is.EqualTo(new[] { "?after=5-0&tasks=1&gaps=1", "?after=7-1&tasks=1&gaps=1", "?after=7-1&tasks=1&gaps=1", "?after=9-0&tasks=1&gaps=1" }));
         Assert.That(outcome.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries), Has.Length.EqualTo(2));
         Assert.That(outcome.Error, Does.Contain($"Lost the connection to {daemon.Address}; reconnecting."));
     }

@@ -16,6 +16,7 @@ internal sealed class LogStreamTests
     private AgentRig _rig = null!;
     private RunningManager _session = null!;
     private TaskStreams _streams = null!;
+    private volatile bool _isDown;
 
     private NodeId Node => _rig.Identity.Current.NodeId;
 
@@ -23,7 +24,7 @@ internal sealed class LogStreamTests
     public async Task SetUp()
     {
         var broker = new StreamBroker(DialBackAsync, TimeProvider.System, IdSource.Secure);
-        _streams = new TaskStreams(broker, TimeProvider.System);
+        _streams = new TaskStreams(broker, TimeProvider.System) { MayWrite = (_, _) => true };
         _rig = new AgentRig { ConnectLocally = id => broker.TryConnectLocally(id, Node, default) };
         var manager = await _rig.AddManagerAsync();
         _rig.Start(manager.Address);
@@ -57,6 +58,18 @@ internal sealed class LogStreamTests
 
         Assert.That(lines.Select(Text), Is.EquivalentTo(["line 1\n", "line 2\n", "its node is not available\n"]));
         Assert.That(lines.Single(line => line.Stream == LogStream.System).TaskId, Is.EqualTo(Assignments.Id(3)));
+    }
+
+    [Test]
+    public async Task A_followed_log_resumes_when_its_node_returns(CancellationToken ct)
+    {
+        _isDown = true;
+        await using var lines = Read(follow: true, ct, (Node, 1)).GetAsyncEnumerator(ct);
+        Assert.That(await lines.MoveNextAsync());
+        Assert.That(Text(lines.Current), Is.EqualTo("its node is not available; waiting for the node\n"));
+        _isDown = false;
+        Assert.That(await lines.MoveNextAsync());
+        Assert.That(Text(lines.Current), Is.EqualTo("line 1\n"));
     }
 
     [Test]
@@ -116,7 +129,7 @@ internal sealed class LogStreamTests
 
     private async Task<DialBackOutcome> DialBackAsync(NodeId node, string id, CancellationToken ct)
     {
-        if (node == DownNode)
+        if (node == DownNode || _isDown)
             return DialBackOutcome.NodeDown;
         await _session.SendAsync(new DialBackMessage { StreamId = id });
         return DialBackOutcome.Sent;

@@ -11,7 +11,7 @@ public sealed class OwnershipTests
     private static readonly string[] FileOwners =
     [
         "Core/Audit", "Core/Plugins", "Core/Primitives", "Core/Security", "Raft", "Manager/Usage/History", "NodeAgent",
-        "Client", "Executable", Lego,
+        "Client", "Executable", Lego, "Manager/LogArchive",
     ];
 
     private static readonly Dictionary<string, string[]> Owners = new()

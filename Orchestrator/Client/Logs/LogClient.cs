@@ -19,7 +19,7 @@ internal static class LogClient
             ("grep", selection.Grep),
             ("regex", selection.Regex), ("timestamps", selection.Timestamps ? "1" : null), ("tail", selection.Tail),
             ("task", selection.Task), ("details", details ? "1" : null), ("container", selection.Container),
-            ("all-containers", selection.AllContainers ? "1" : null));
+            ("all-containers", selection.AllContainers ? "1" : null), ("gaps", "1"));
         return api.StreamAsync(path, ct);
     }
 }
@@ -41,6 +41,9 @@ internal sealed record LogSelection(
     public string? Container { get; init; }
 
     public bool AllContainers { get; init; }
+
+    /// <summary>The log then includes the tasks and services that only the archive has.</summary>
+    public bool HasPeriod => Since is not null || Until is not null;
 
     public bool SelectsContainers => AllContainers || Container is not null;
 }

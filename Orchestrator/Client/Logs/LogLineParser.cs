@@ -11,9 +11,15 @@ internal sealed record ParsedLine(string Time, string NodeId, string ServiceId, 
     /// <summary>Empty unless containers were selected.</summary>
     public string Container { get; init; } = "";
 
+    /// <summary>Only for a task that has left the history, or whose node was removed.</summary>
+    public ArchivedNames? Names { get; init; }
+
     /// <summary>Unmodified, including the line terminator.</summary>
     public ReadOnlyMemory<byte> Message { get; init; }
 }
+
+/// <param name="Slot">0 for a task without a slot</param>
+internal sealed record ArchivedNames(string Service, string Slot, string Node);
 
 /// <summary><c>[time ]key=value,key=value message</c>: keys and values are escaped as in a URL's query.</summary>
 internal static class LogLineParser
@@ -40,6 +46,9 @@ internal static class LogLineParser
         {
             Details = string.Join(',', others),
             Container = ids.GetValueOrDefault("container.name", ""),
+            Names = ids.TryGetValue("service.name", out var service)
+                ? new(service, ids.GetValueOrDefault("task.slot", "0"), ids.GetValueOrDefault("node.name", ""))
+                : null,
             Message = text,
         };
     }

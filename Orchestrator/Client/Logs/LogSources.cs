@@ -5,7 +5,7 @@ using Orchestrator.Client.Commands.Tasks;
 namespace Orchestrator.Client.Logs;
 
 /// <summary>The task that wrote a line. A name that is unknown is replaced by its ID.</summary>
-/// <param name="Slot">the replica's number, or the node's ID for a global task; null if the task is gone</param>
+/// <param name="Slot">the replica's number, or the node's ID for a global task; null if it is unknown</param>
 internal sealed record LogSource(string Service, string? Slot, string TaskId, string Node);
 
 /// <summary>Finds the names for the IDs of each line. Names are cached.</summary>
@@ -19,6 +19,8 @@ internal sealed class LogSources(Invocation cli)
 
     public async Task LoadAsync(IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
+        if (services.Count == 0)
+            return;
         foreach (var service in services)
             _services[service.Id] = service.Spec.Name ?? service.Id;
         foreach (var node in await cli.Api.ListNodesAsync(null, ct))
@@ -37,6 +39,13 @@ internal sealed class LogSources(Invocation cli)
 
     private async Task<LogSource> LookUpAsync(ParsedLine line, CancellationToken ct)
     {
+        if (line.Names is { } names)
+        {
+            _services.TryAdd(line.ServiceId, names.Service);
+            _nodes.TryAdd(line.NodeId, names.Node);
+            var slot = names.Slot == "0" ? null : names.Slot;
+            return new(Name(_services, line.ServiceId), slot, line.TaskId, Name(_nodes, line.NodeId));
+        }
         try
         {
             var task = await cli.Api.GetTaskAsync(line.TaskId, ct);

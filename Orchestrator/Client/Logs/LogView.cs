@@ -17,8 +17,8 @@ internal static class LogView
         Flag.Text("--tail", "Lines from the end of each task's log, or all (default all)", "number", "-n"),
         Flag.Text("--since", $"Show logs since this time: {TimeSyntax.Examples}", "time"),
         Flag.Text("--until", "Show logs up to this time", "time"),
-        Flag.Text("--grep", "Show only lines that contain this text (applied after --tail)", "text"),
-        Flag.Text("--regex", "Show only lines that match (applied after --tail); (?i) ignores case", "pattern"),
+        Flag.Text("--grep", "Show only lines that contain this text (applied before --tail)", "text"),
+        Flag.Text("--regex", "Show only lines that match (applied before --tail); (?i) ignores case", "pattern"),
         Flag.Switch("--timestamps", "Print the time of each line", "-t"),
         Flag.Switch("--details", "Print the attributes that the log driver keeps"),
         Flag.Switch("--raw", "Print the lines as they are, without prefix"),
@@ -63,6 +63,21 @@ internal static class LogView
         return ExitCode.Ok;
     }
 
+    /// <summary>Shows the archived log of a service, a task or a stack that no longer exists.</summary>
+    /// <param name="notFound">thrown if the archive has none either</param>
+    public static async Task<int> ShowRemovedAsync(
+        Invocation cli, LogTarget target, LogSelection selection, CliException notFound, CancellationToken ct)
+    {
+        try
+        {
+            return await ShowAsync(cli, target, selection, [], ct);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            throw notFound;
+        }
+    }
+
     /// <summary>Parses the flags. Call it first, so that invalid flags fail before any request.</summary>
     public static LogSelection Selection(Invocation cli)
     {
@@ -99,6 +114,7 @@ internal static class LogView
             if (frame.Stream == ReceivedStream.Gap)
             {
                 await stream.WriteAsync((byte[])[.. "Warning: "u8, .. frame.Text.Span, (byte)'\n'], ct);
+                await stream.FlushAsync(ct);
                 continue;
             }
             var text = frame.Text;

@@ -44,11 +44,13 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
             File.Delete(PathOf(old));
     }
 
+    public string[] NewestFirst() => [.. Numbers().OrderDescending().Select(PathOf)];
+
     /// <returns>the newest matches up to the query's limit, oldest first</returns>
     public async Task<List<AuditEntry>> SearchAsync(AuditStreamRequest query, CancellationToken ct)
     {
         List<AuditEntry> found = [];
-        foreach (var path in Numbers().OrderDescending().Select(PathOf))
+        foreach (var path in NewestFirst())
         {
             if (found.Count >= query.Limit)
                 break;
@@ -65,25 +67,29 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
         return found;
     }
 
+    /// <returns>null for a line that was cut off</returns>
+    public static AuditEntry? Parse(ReadOnlySpan<byte> line)
+    {
+        try
+        {
+            return !line.IsEmpty && JsonSerializer.Deserialize(line, AuditJson.Default.AuditEntry) is
+            {
+                User: not null, From: not null, Namespace: not null, Action: not null, Target: not null,
+                Request: not null, Result: not null,
+            } entry ? entry : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     private static List<AuditEntry> Parse(ReadOnlySpan<byte> lines, AuditStreamRequest query)
     {
         List<AuditEntry> matches = [];
         foreach (var line in lines.Split((byte)'\n'))
-        {
-            try
-            {
-                if (!lines[line].IsEmpty && JsonSerializer.Deserialize(lines[line], AuditJson.Default.AuditEntry) is
-                    {
-                        User: not null, From: not null, Namespace: not null, Action: not null, Target: not null,
-                        Request: not null, Result: not null,
-                    } entry && query.Matches(entry))
-                    matches.Add(entry);
-            }
-            catch (JsonException)
-            {
-                // A line that was cut off.
-            }
-        }
+            if (Parse(lines[line]) is { } entry && query.Matches(entry))
+                matches.Add(entry);
         return matches;
     }
 

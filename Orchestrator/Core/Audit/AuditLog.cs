@@ -29,6 +29,12 @@ public sealed partial class AuditLog(string directory, TimeProvider time, ILogge
 
     private AuditFiles Failures => field ??= new(directory, "failures", maxFiles: 8, FileBytes);
 
+    /// <inheritdoc cref="AuditFiles.Parse(ReadOnlySpan{byte})"/>
+    public static AuditEntry? Parse(ReadOnlySpan<byte> line) => AuditFiles.Parse(line);
+
+    /// <summary>The files of the changes or of the failed requests, newest first.</summary>
+    public string[] PathsOf(bool failures) => (failures ? Failures : Changes).NewestFirst();
+
     public void Append(AuditEntry entry)
     {
         if (!_queue.Writer.TryWrite(entry))

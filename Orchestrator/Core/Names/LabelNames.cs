@@ -25,6 +25,8 @@ public static class LabelNames
     public const string RestoreTest = "swarmnet.restore-test";
 
     public const string DownAfter = "swarmnet.down-after";
+    public const string LogArchiveSize = "swarmnet.log-archive-size";
+    public const string LogRetention = "swarmnet.log-retention";
     public const string MemoryEviction = "swarmnet.memory-eviction";
     public const string OpenPorts = "swarmnet.open-ports";
     public const string Overcommit = "swarmnet.overcommit";
@@ -103,7 +105,10 @@ public static class LabelNames
     public const string AttachOption = "swarmnet.attach";
 
     public static ImmutableArray<string> OfCluster { get; } =
-        [DownAfter, OpenPorts, Overcommit, RescheduleAfter, SuspectAfter, MemoryEviction, UsageWeights];
+    [
+        DownAfter, OpenPorts, Overcommit, RescheduleAfter, SuspectAfter, MemoryEviction, UsageWeights, LogArchiveSize,
+        LogRetention,
+    ];
 
     public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
 }

@@ -94,6 +94,17 @@ public static class ServiceOptions
         Conflict = RunConflict,
     });
 
+    // Logs
+
+    public static readonly ServiceOption<bool> ArchivesLogs = Add<bool>(new(
+        "swarmnet.log-archive", Switch, "true")
+    {
+        Flag = "--log-archive",
+        Help = "Keep the output of the tasks in the cluster's log archive",
+        ActiveWhen = isOn => !isOn,
+        ReplacesTasks = true,
+    });
+
     // Node failure and draining
 
     public static readonly ServiceOption<TimeSpan?> Reschedule = Add<TimeSpan?>(new(

@@ -517,6 +517,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _context.Time, _context.Ids)
     {
         History = manager.Replica.History,
+        Archive = manager.Replica.Archive,
         Plugins = _context.Plugins,
         OneOffs = manager.Replica.OneOffs, // the sessions of exec --new
         Stats = manager.Output,

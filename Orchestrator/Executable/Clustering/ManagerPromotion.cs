@@ -41,6 +41,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     public void DeleteData()
     {
         DurableFile.DeleteDirectory(context.Paths.History);
+        DurableFile.DeleteDirectory(context.Paths.Archive);
         DurableFile.DeleteDirectory(context.Paths.Log);
     }
 

@@ -16,6 +16,9 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
     private volatile string[] _storedRoots =
         store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
 
+    /// <summary>Replaces the other keys that were readable before autolock.</summary>
+    public Action ReplaceOtherKeys { get; init; } = () => { };
+
     /// <summary>Whether the snapshot has exactly these CAs. A restart without a quorum loads nothing newer.</summary>
     public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_storedRoots);
 
@@ -42,6 +45,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             if (autolock.NeedsNewLogKey)
             {
                 await ReplaceLogKeyAsync(ct);
+                ReplaceOtherKeys();
                 autolock.RecordNewLogKey();
                 LogOldKeysRetired(logger);
             }

@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.LogArchive;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
@@ -9,6 +10,7 @@ using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Manager.Leader.Webhooks;
+using Orchestrator.Manager.LogArchive;
 using Orchestrator.Manager.Plugins;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
@@ -62,7 +64,13 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
                 Format = Transaction.CurrentFormat, // the newest version of log entries that this manager can read
                 Encryption = context.Encryption,
             });
-        Keys = new KeyReconciler(store, Node, context.Encryption, context.Logging.For("Roles.KeyFollower"));
+        Archive = new ArchiveStore(
+            new(context.Paths.Archive, context.Encryption), context.Ids.Next(), context.Time,
+            context.Logging.For("LogArchive.ArchiveStore"));
+        Keys = new KeyReconciler(store, Node, context.Encryption, context.Logging.For("Roles.KeyFollower"))
+        {
+            ReplaceOtherKeys = Archive.Files.Keys.Rotate,
+        };
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
         Proposer = new FormatGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
@@ -86,6 +94,9 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     /// <summary>The time series of resource usage, which managers copy from each other outside Raft.</summary>
     public HistoryStore History { get; }
+
+    /// <summary>The logs, events and audit entries of the cluster. They are outside Raft too.</summary>
+    public ArchiveStore Archive { get; }
 
     /// <summary>The sessions of <c>exec --new</c> that this manager serves.</summary>
     public OneOffSessions OneOffs { get; } = new();
@@ -127,6 +138,9 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             "keys", new KeyRotation(replica.Node, context.Logging.For("Consensus.KeyRotation")).RunAsync);
         replica._managerLoops.Start("cluster keys", replica.Keys.RunAsync); // applies the unlock key and the CA
         replica._managerLoops.Start("history copy", ct => replica.ReplicateUsageAsync(identity, ct));
+        replica._managerLoops.Start("log archive",
+            new ArchiveUpkeep(replica.Archive, store, replica.Node.ReadBarrierAsync, context.Time).RunAsync);
+        replica._managerLoops.Start("log archive copy", ct => replica.RepairArchiveAsync(identity, ct));
         replica._managerLoops.Start("quorum alarm", ct => replica.ReportQuorumLossAsync(identity.Current.NodeId, ct));
         replica._managerLoops.Start("one-off jobs",
             ct => replica.OneOffs.SweepAsync(store, replica.Proposer, identity.Current.NodeId, context.Time, ct));
@@ -193,6 +207,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     {
         await _managerLoops.DisposeAsync();
         History.Dispose();
+        Archive.Dispose();
         await _raftLoops.DisposeAsync();
         await Node.DisposeAsync();
         await Transport.DisposeAsync();
@@ -243,6 +258,13 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
         HistorySources Sources() =>
             _leaderLoops is null ? new(IsLeader: false, [LeaderAddress]) : new(IsLeader: true, [.. OtherManagers]);
+    }
+
+    private async Task RepairArchiveAsync(LiveIdentity identity, CancellationToken ct)
+    {
+        using var client = new ArchiveClient(ClusterConnector.ForNode(identity, _context.Time), _context.Time);
+        var logger = _context.Logging.For("LogArchive.ArchiveRepair");
+        await new ArchiveRepair(Archive, () => OtherManagers, client.CopyAsync, _context.Time, logger).RunAsync(ct);
     }
 
     /// <summary>Returns when Raft has shut down. Raft's own loop logs the cause.</summary>

@@ -5,6 +5,7 @@ using Orchestrator.Core.Logging;
 using Orchestrator.Core.Security;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.LogArchive;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Streams;
 using Orchestrator.Manager.Usage;
@@ -37,7 +38,7 @@ internal sealed class RunningManager : IAsyncDisposable
         _usageRelay = new UsageRelay(identity, context.Time, () => Replica.LeaderAddress);
         Usage = new UsageSource(() => Replica.Dispatcher, _usageRelay);
         Leader = new LeaderViewSource(identity, context.Time, () => Replica.Dispatcher, () => Replica.LeaderAddress);
-        Output = new TaskOutput(new TaskStreams(Streams, context.Time));
+        Output = new TaskOutput(new TaskStreams(Streams, context.Time) { MayWrite = MayWriteLogs });
     }
 
     public ManagerReplica Replica => _replica ?? throw new InvariantException( // OpenAsync sets it before it returns
@@ -73,6 +74,7 @@ internal sealed class RunningManager : IAsyncDisposable
         StreamEndpoint.Map(routes, () => self()?.Streams); // the streams that agents dial back
         GroupEndpoints.Map(routes, () => Replica()?.Admission); // Raft membership changes
         HistoryEndpoint.Map(routes, () => Replica()?.History, IsManager); // the usage history, for other managers
+        ArchiveEndpoint.Map(routes, store, () => Replica()?.Archive, IsManager); // the log archive
         PeerEndpoint.Map(routes, () => Replica()?.Receiver, logger); // the Raft transport
         PeerLinksEndpoint.Map(routes, () => Replica()?.Node.Status, IsManager, context.Time); // reachable Raft peers
 
@@ -134,6 +136,9 @@ internal sealed class RunningManager : IAsyncDisposable
         if (_replica is not null)
             await _replica.DisposeAsync();
     }
+
+    private bool MayWriteLogs(NodeId node, ImmutableArray<TaskId> tasks) => Replica.Store.Current is var state
+        && state.Node(node) is not null && tasks.Any(task => state.Task(task)?.Status.State.IsTerminal() == false);
 }
 
 /// <param name="Managers">returns the last known <c>ip:port</c> of the other managers</param>

@@ -121,6 +121,8 @@ internal sealed class RunningNode : IAsyncDisposable
             Traffic = traffic,
             LogCollector = TelemetryExport.CollectorOfTaskLogs(context.Options, Environment.GetEnvironmentVariable),
             ConnectLocally = id => running?.Manager?.TryConnectLocally(id, node.Identity.Current.NodeId),
+            LocalAddressOf = address => (running is null ? node.Manager : running.Manager) is { } local
+                && local.Address == address ? local.LocalAddress : null,
             AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });

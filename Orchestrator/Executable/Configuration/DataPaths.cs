@@ -1,3 +1,5 @@
+using Orchestrator.Core.Security;
+
 namespace Orchestrator.Executable.Configuration;
 
 internal sealed record DataPaths(string Root)
@@ -7,6 +9,9 @@ internal sealed record DataPaths(string Root)
 
     /// <summary>A manager's copy of the usage history.</summary>
     public string History => Path.Combine(Root, "history");
+
+    /// <summary>A manager's copy of the log archive.</summary>
+    public string Archive => Path.Combine(Root, "log-archive");
 
     public string Agent => Path.Combine(Root, "agent");
 
@@ -29,6 +34,7 @@ internal sealed record DataPaths(string Root)
     [
         Path.Combine(Log, "keys"), Path.Combine(Root, "certificates", "node.key"), Path.Combine(Agent, "assignments"),
         Path.Combine(Networks, "wireguard"), Path.Combine(Networks, "view"), WebCertificate,
+        Path.Combine(Archive, ArchiveKeys.FileName), Path.Combine(Agent, "log-spool", ArchiveKeys.FileName),
     ];
 
     public static string Create(string path)
@@ -40,7 +46,7 @@ internal sealed record DataPaths(string Root)
     /// <summary>Deletes the membership's data, except the identity, which is deleted separately.</summary>
     public void DeleteMembership()
     {
-        foreach (var path in new[] { History, Log, Agent })
+        foreach (var path in new[] { History, Archive, Log, Agent })
             DurableFile.DeleteDirectory(path);
     }
 }

@@ -13,6 +13,7 @@ using Orchestrator.Manager.Api.Usage;
 using Orchestrator.Manager.Api.Volumes.Paths;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
+using Orchestrator.Manager.LogArchive;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Manager.Api;
@@ -34,6 +35,11 @@ public sealed record ManagerContext(
 
     /// <summary>This manager's time series of resource usage; null where none are kept.</summary>
     public IUsageTimelines? History { get; init; }
+
+    /// <summary>This manager's copy of the log archive; null where none is kept.</summary>
+    internal ArchiveStore? Archive { get; init; }
+
+    internal RecalledTasks RecalledTasks { get; } = new();
 
     /// <summary>Null where no node has a session.</summary>
     public ILeaderViewSource? Leader { get; init; }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Secrets;
@@ -69,5 +70,6 @@ internal sealed record SessionsContext(
         Term = Dispatch.Term,
         Trust = CaRotations.SettingsOf(State.Cluster, State.Node(node), State.Nodes.Count),
         UsagePeriod = Usage.Current.Period,
+        Archive = State.AllowsNewFields() ? ArchiveLimits.Of(State.Cluster?.Spec).Mode : ArchiveMode.Off,
     };
 }

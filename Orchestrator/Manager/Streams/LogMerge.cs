@@ -52,6 +52,9 @@ internal sealed record NodeLog(NodeId Node, ImmutableArray<TaskId> Tasks, Channe
 {
     public const string Truncated = "the log stream from its node was interrupted";
 
+    /// <summary>If set, the lines that an earlier stream has delivered are skipped.</summary>
+    public LogMarks? Marks { get; init; }
+
     /// <summary>Reads the agent's frames as fast as the merge takes them.</summary>
     /// <returns>false when the input ended without <see cref="LogEnd"/></returns>
     /// <exception cref="InvalidDataException">a malformed frame, or a line of another task</exception>
@@ -66,7 +69,12 @@ internal sealed record NodeLog(NodeId Node, ImmutableArray<TaskId> Tasks, Channe
                 continue;
             if (!requested.Contains(line.TaskId))
                 throw new InvalidDataException($"the agent sent an unrequested log line of task {line.TaskId}");
-            await Lines.Writer.WriteAsync(line, ct);
+            var followsGap = false;
+            var isNew = Marks?.IsNew(line, out followsGap) != false;
+            if (followsGap)
+                await Lines.Writer.WriteAsync(LogMarks.GapBefore(line), ct);
+            if (isNew)
+                await Lines.Writer.WriteAsync(line, ct);
         }
         return isComplete;
     }

@@ -9,10 +9,15 @@ internal sealed class TaskStreams(StreamBroker streams, TimeProvider time)
     /// <summary>Includes opening the streams. A hung runtime loses only its own node's statistics.</summary>
     private static readonly TimeSpan StatsTimeout = TimeSpan.FromSeconds(15);
 
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Whether a node whose followed log was interrupted may still write lines of these tasks.</summary>
+    public Func<NodeId, ImmutableArray<TaskId>, bool> MayWrite { get; init; } = (_, _) => false;
+
     /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap.</summary>
     public IAsyncEnumerable<LogLine> ReadLogsAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
-        LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadLogAsync(log, options, stop), time, ct);
+        LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadNodeAsync(log, options, stop), time, ct);
 
     /// <returns>the statistics of the tasks that were measured in time</returns>
     public async Task<IReadOnlyDictionary<TaskId, TaskStats>> ReadStatsAsync(
@@ -40,6 +45,31 @@ internal sealed class TaskStreams(StreamBroker streams, TimeProvider time)
             }
         }));
         return found;
+    }
+
+    /// <summary>A followed log is resumed after its last lines, and each interruption is reported once.</summary>
+    private async Task<string> ReadNodeAsync(NodeLog log, LogOptions options, CancellationToken ct)
+    {
+        HashSet<TaskId> tasks = [.. log.Tasks];
+        options = options with { ResumePoints = [.. options.ResumePoints.Where(at => tasks.Contains(at.TaskId))] };
+        if (!options.Follow)
+            return await ReadLogAsync(log, options, ct);
+        var (marks, began) = (new LogMarks(), time.GetUtcNow());
+        log = log with { Marks = marks };
+        for (long? reportedAt = null; ; await Task.Delay(RetryInterval, time, ct))
+        {
+            // Tasks that have ended meanwhile get one more attempt, for their last lines.
+            var isLast = !MayWrite(log.Node, log.Tasks);
+            var missing = await ReadLogAsync(log, marks.BeginPass(options), ct);
+            if (isLast || missing.Length == 0)
+                return missing;
+            if (reportedAt != marks.NewLines)
+                await log.Lines.Writer.WriteAsync(
+                    LogLine.Notice(log.Tasks[0], $"{missing}; waiting for the node", time.GetUtcNow()), ct);
+            reportedAt = marks.NewLines;
+            if (options.Tail >= 0)
+                options = options with { Tail = -1, Since = options.Since > began ? options.Since : began };
+        }
     }
 
     private async Task<string> ReadLogAsync(NodeLog log, LogOptions options, CancellationToken ct)

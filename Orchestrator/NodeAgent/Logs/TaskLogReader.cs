@@ -44,6 +44,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     private async Task ReadOneAsync(
         TaskId task, string name, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
+        options = options.For(task, name);
         try
         {
             var isFound = name.Length > 0

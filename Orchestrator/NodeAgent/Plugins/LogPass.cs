@@ -28,18 +28,24 @@ internal sealed class LogPass(
     private readonly bool _wasRunning = container.State == ContainerState.Running;
     private bool _isRemoved; // the log of a removed container cannot be reopened, so the pass reads its open files
 
+    /// <summary>If not null, it is set when the container may have stopped, and the log is followed lazily.</summary>
+    public Signal? Changed { get; init; }
+
     private bool WantsReopen => _lag.IsLagging && !_isRemoved;
 
     public async Task<PassOutcome> RunAsync(CancellationToken ct)
     {
         using var idle = new Deadline(Timeout.InfiniteTimeSpan, clock, ct);
-        var options = new LogOptions { Follow = true, Since = _resumption.Since };
+        var options = new LogOptions { Follow = true, Since = _resumption.Since, IsNearEnd = true };
+        var pieces = Changed is null
+            ? runtime.LogsAsync(container, options, idle.Token)
+            : runtime.FollowLazilyAsync(container, options, Changed, idle.Token);
         try
         {
-            await foreach (var piece in runtime.LogsAsync(container, options, idle.Token))
+            await foreach (var piece in pieces)
             {
                 idle.Suspend();
-                var line = _utf8Joiner.Join(piece);
+                var line = feed.Cursor.Archived is null ? _utf8Joiner.Join(piece) : piece; // the archive keeps bytes
                 if (line.Stream == LogStream.System)
                 {
                     if (!_resumption.IsSeeking) // an earlier pass has queued everything before the saved position

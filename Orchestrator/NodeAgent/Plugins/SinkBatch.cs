@@ -11,6 +11,9 @@ namespace Orchestrator.NodeAgent.Plugins;
 internal sealed record SinkEntry(SinkCursor Container, LogLine? Line)
 {
     public bool IsContainerRemoved { get; init; }
+
+    /// <summary>Only for the log archive: a marker, which is completed once all earlier entries are saved.</summary>
+    public TaskCompletionSource? Saved { get; init; }
 }
 
 /// <summary>The lines of one request to a log sink.</summary>

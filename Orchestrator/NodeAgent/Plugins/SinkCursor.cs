@@ -31,6 +31,9 @@ public sealed record SinkCursor
     /// <summary>Every line so far was read or reported as a gap, so removing the container needs no report.</summary>
     [Key(9)] public bool IsComplete { get; init; }
 
+    /// <summary>Null unless the sink is the log archive.</summary>
+    [Key(10)] public ArchiveSource? Archived { get; init; }
+
     /// <summary>The containers of a task that have started.</summary>
     /// <returns>each container with an opaque token that changes whenever its log may have grown after EOF</returns>
     internal static IEnumerable<(SinkCursor Container, string Phase)> Of(TaskRecord task)

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// entry carries the cursor, which is saved once the plugin has accepted the entry. A gap is an entry that tells the
 /// plugin that lines may be missing.</summary>
 internal sealed class SinkFeed(
-    SinkCursor saved, SinkProgress checkpoints, ChannelWriter<SinkEntry> queue, TimeProvider clock)
+    SinkCursor saved, SinkProgress? checkpoints, ChannelWriter<SinkEntry> queue, TimeProvider clock)
 {
     private SinkCursor? _lastSystemCursor;
 
@@ -21,7 +21,7 @@ internal sealed class SinkFeed(
             await AddGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
         // Save the first position even if the plugin is down, so that a rotation is detected after a daemon restart.
         if (Cursor.Position is null)
-            checkpoints.Put(Cursor with { Position = position with { Number = 0 } }); // line numbers start at 1
+            checkpoints?.Put(Cursor with { Position = position with { Number = 0 } }); // line numbers start at 1
         Cursor = Cursor with { Position = position, IsComplete = false };
         var begin = clock.GetTimestamp();
         await queue.WriteAsync(new SinkEntry(Cursor, line), ct);

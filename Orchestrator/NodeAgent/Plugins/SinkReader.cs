@@ -6,8 +6,9 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// <summary>Copies one container's log into the queue of a sink, which is a log shipping plugin. It opens the log for
 /// one <see cref="LogPass"/> after another, until the container has stopped and no line is left. A full queue blocks
 /// only this reader and never the task, because the runtime's log files act as the buffer.</summary>
+/// <param name="checkpoints">null for a sink that saves each cursor soon after it was queued</param>
 internal sealed class SinkReader(
-    SinkCursor saved, IContainerRuntime runtime, SinkProgress checkpoints, ChannelWriter<SinkEntry> queue,
+    SinkCursor saved, IContainerRuntime runtime, SinkProgress? checkpoints, ChannelWriter<SinkEntry> queue,
     TimeProvider clock)
 {
     private static readonly TimeSpan UnreadableLogDelay = TimeSpan.FromSeconds(30);
@@ -17,6 +18,9 @@ internal sealed class SinkReader(
     private bool _wasRunningAtOpen;
 
     public SinkCursor Cursor => _feed.Cursor;
+
+    /// <inheritdoc cref="LogPass.Changed"/>
+    public Signal? Changed { get; init; }
 
     /// <summary>The container no longer exists, and all its entries are queued.</summary>
     public bool IsRemoved { get; private set; }
@@ -57,7 +61,7 @@ internal sealed class SinkReader(
             return await FinishRemovedAsync(ct);
         var outcome = atOpen.State == ContainerState.Created
             ? PassOutcome.ReachedEnd // a container that has never started has no log
-            : await new LogPass(atOpen, _feed, runtime, InspectAsync, clock).RunAsync(ct);
+            : await new LogPass(atOpen, _feed, runtime, InspectAsync, clock) { Changed = Changed }.RunAsync(ct);
         if (outcome == PassOutcome.StoppedToReopen)
             return false;
         if (await InspectAsync(ct) is not { } current)

@@ -69,6 +69,12 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary>Streams log lines in order. Ends at the log's end, or with the container when following.</summary>
     IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct);
 
+    /// <summary>Like <see cref="LogsAsync"/>, for a reader that is always open. A runtime that polls may delay the
+    /// lines of a quiet log by a few seconds, until the signal is set.</summary>
+    IAsyncEnumerable<LogLine> FollowLazilyAsync(
+        ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct) =>
+        LogsAsync(container, options, ct);
+
     Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct);
 
     /// <summary>

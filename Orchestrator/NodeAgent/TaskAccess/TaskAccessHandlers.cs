@@ -1,3 +1,4 @@
+using Orchestrator.NodeAgent.LogArchive;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -9,7 +10,7 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.TaskAccess;
 
 /// <summary>Serves commands, copies and forwarded connections for the tasks of this node.</summary>
-internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners)
+internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners, ArchiveCollector archive)
 {
     private readonly ContainerLookup _containers = new(runners);
 
@@ -22,8 +23,8 @@ internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners
 
     public StreamHandler? For(StreamRequest request) => _access is not { } access ? null : request switch
     {
-        ExecStreamRequest exec => InTask(
-            exec.TaskId, exec.Container, (container, client, ct) => access.ExecAsync(container, exec, client, ct)),
+        ExecStreamRequest exec => InTask(exec.TaskId, exec.Container, (container, client, ct) =>
+            archive.RecordAsync(exec, client, stream => access.ExecAsync(container, exec, stream, ct), ct)),
         CopyStreamRequest copy => InTask(
             copy.TaskId, copy.Container, (container, client, ct) => access.CopyAsync(container, copy, client, ct)),
         PortStreamRequest port => InTask(port.TaskId, "", async (container, client, ct) =>

@@ -37,6 +37,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <summary>Scratch volumes, like Kubernetes' emptyDir.</summary>
     public TaskScratch Scratch { get; } = new(agent);
 
+    /// <summary>Runs before a task's containers are removed, without counting towards the concurrency limit.</summary>
+    public Func<TaskId, CancellationToken, Task> BeforeRemoval { get; init; } = (_, _) => Task.CompletedTask;
+
     /// <summary>Returns the container after an inspection, a preparation, a start or a port scan. A port check returns
     /// it only if it listens, and a drain only if it has connections to wait for. Other calls return null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
@@ -60,6 +63,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<ContainerObservation?> ExecuteThrottledAsync(
         TaskRecord task, Step.Call call, CancellationToken ct)
     {
+        if (call is Step.Remove)
+            await BeforeRemoval(task.TaskId, ct);
         using var permit = await SemaphoreOf(call).AcquireAsync(ct);
         using var span = AgentInstruments.Begin(call, task.Assignment);
         try

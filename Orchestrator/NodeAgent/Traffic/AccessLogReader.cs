@@ -5,6 +5,9 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <summary>Searches and follows this node's access log, with one batch in memory at a time.</summary>
 public sealed class AccessLogReader(string directory, TimeProvider time)
 {
+    /// <summary>Newest first.</summary>
+    public IEnumerable<string> Paths => AccessLogFiles.Names.Select(name => Path.Combine(directory, name));
+
     public async IAsyncEnumerable<AccessLogBatch> ReadAsync(
         AccessLogStreamRequest request, [EnumeratorCancellation] CancellationToken ct)
     {

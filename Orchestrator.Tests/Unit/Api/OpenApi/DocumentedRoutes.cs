@@ -119,6 +119,8 @@ internal static class DocumentedRoutes
                 new("all-containers", "All containers of each task.", "boolean"),
                 new("grep", "Only lines that contain this text."),
                 new("regex", "Only lines that match this regular expression."),
+                new("gaps", "Report missing lines in error frames that begin with `incomplete log: `, and continue. "
+                    + "Default: as lines on standard error.", "boolean"),
             ],
             Response = new("application/vnd.docker.multiplexed-stream"),
             Errors = [400, 404],

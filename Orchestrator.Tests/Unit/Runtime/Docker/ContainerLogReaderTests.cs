@@ -88,6 +88,19 @@ public sealed class ContainerLogReaderTests
             "GET /v1.41/containers/c1/logs?timestamps=1&stdout=1&stderr=0&follow=1&tail=5&since=1795197600.123456700"));
     }
 
+    [TestCase("17:59:59", 1)]
+    [TestCase("18:00:01", 2)]
+    public async Task A_resumed_log_is_read_from_its_tail_if_that_reaches_back_far_enough(string first, int requests)
+    {
+        byte[] bytes = [.. Frame(1, $"2026-11-20T{first}.000000000Z old\n"), .. Frame(1, "2026-11-20T18:00:02.000000000Z new\n")];
+        await using var engine = await FakeEngine.StartAsync(context => context.Packets(bytes, 1000));
+        using var client = engine.Client();
+        var lines = await new ContainerLogReader(client)
+            .ReadAsync(Plain, new LogOptions { Since = Moment, IsNearEnd = true }, default).ToListAsync();
+        Assert.That(lines.Select(Text), Is.EqualTo(new[] { "old\n", "new\n" }.TakeLast(requests)));
+        Assert.That(engine.Requests.Count(request => request.Contains("/logs", StringComparison.Ordinal)), Is.EqualTo(requests));
+    }
+
     [Test]
     public async Task Abandoning_a_followed_log_closes_its_connection()
     {

@@ -123,6 +123,32 @@ public sealed class ProcessLogTests
     }
 
     [Test]
+    public async Task A_tail_has_its_length_while_the_log_grows_and_rotates()
+    {
+        var directory = new TaskDirectory(_host.DataDir, "x");
+        Directory.CreateDirectory(directory.Path);
+        var plan = new ProcessPlan { TaskId = new TaskId("x"), ClusterId = ProcessHost.Cluster, Argv = ["x"], LogBytes = 200, LogFiles = 2 };
+        using var log = new TaskLogWriter(directory, plan, TimeProvider.System);
+        Print(0, 20);
+
+        // The reader checks for the task's end after it has counted the lines.
+        var reader = new ProcessLogReader(directory, () => Print(20, 40), TimeProvider.System);
+        var followed = await reader.ReadAsync(new LogOptions { Tail = 3, Follow = true }, default).Take(3).ToListAsync();
+        var plain = await reader.ReadAsync(new LogOptions { Tail = 3 }, default)
+            .Select((line, at) => Print(40 + at, 41 + at) ? line : null!).Take(10).ToListAsync();
+
+        Assert.That(followed.Concat(plain).Select(line => Encoding.UTF8.GetString(line.Text.Span).TrimEnd()),
+            Is.EqualTo(["17", "18", "19", "37", "38", "39"]));
+
+        bool Print(int from, int to)
+        {
+            for (var line = from; line < to; line++)
+                log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes($"{line}\n"));
+            return true;
+        }
+    }
+
+    [Test]
     public async Task An_unwritable_log_drops_lines_and_reports_their_count()
     {
         var directory = new TaskDirectory(_host.DataDir, "x");

@@ -19,6 +19,8 @@ internal static class ClusterLabels
     private const string Suspect = "--suspect-after";
     private const string Down = "--down-after";
     private const string Reschedule = "--reschedule-after";
+    private const string LogRetention = "--log-retention";
+    private const string LogArchiveSize = "--log-archive-size";
 
     /// <summary>Display names and labels of the timeouts that apply when a node misses heartbeats.</summary>
     public static readonly ImmutableArray<(string Name, string Label)> HeartbeatTimeouts =
@@ -42,6 +44,9 @@ internal static class ClusterLabels
             + "(default 0s)", "never|duration"),
         Flag.Text(OpenPorts, "Published ports that bypass the nodes' firewalls, such as 80,9000-9010/udp "
             + "(default none)", "none|list"),
+        Flag.Text(LogRetention, "Time for which the log archive keeps task logs, requests and events; 0 keeps none "
+            + "(default 14d)", "duration"),
+        Flag.Text(LogArchiveSize, "Disk space of the log archive on each manager (default 2g)", "bytes"),
         Flag.Switch(MemoryEviction, "Evict tasks from nodes under memory pressure (default false)"),
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false)"),
@@ -57,6 +62,9 @@ internal static class ClusterLabels
         ApplyTimeout(cli, spec, Suspect, LabelNames.SuspectAfter);
         ApplyTimeout(cli, spec, Down, LabelNames.DownAfter);
         ApplyTimeout(cli, spec, Reschedule, LabelNames.RescheduleAfter);
+        ApplyTimeout(cli, spec, LogRetention, LabelNames.LogRetention);
+        if (cli.Parse(LogArchiveSize, SizeSyntax.ParseBytes) is not null)
+            SetLabel(spec, LabelNames.LogArchiveSize, cli.Text(LogArchiveSize)!);
         spec.Labels = OptionFlags.Apply(cli, ServiceOptions.VolumeFailover, spec.Labels);
         if (cli.Text(OpenPorts) is { } ports)
             SetLabel(spec, LabelNames.OpenPorts, cli.Read(OpenPorts, ports, NormalizePorts));

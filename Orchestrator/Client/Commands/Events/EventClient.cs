@@ -12,7 +12,7 @@ internal static class EventClient
         api.StreamAsync(
             ApiQuery.With(
                 "/events", ("after", cursor), ("since", cursor is null ? since : null), ("until", until),
-                ("filters", filters), ("tasks", "1")),
+                ("filters", filters), ("tasks", "1"), ("gaps", "1")),
             ct);
 
     public static ApiDocument<EventDto> Parse(string line) => new(JsonNode.Parse(line)!, WireJson.Default.EventDto);

@@ -10,7 +10,7 @@ internal static class EventsCommand
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(1);
 
     public static CliCommand Build() => new(
-        "events", "Stream cluster events, or show past events from the last 24 hours.", RunAsync)
+        "events", "Stream cluster events, or show past events.", RunAsync)
     {
         Examples =
         [
@@ -84,6 +84,11 @@ internal static class EventsCommand
             {
                 var document = EventClient.Parse(line);
                 var evt = document.Read();
+                var isGap = evt is { Type: "daemon", Action: "history" };
+                if (isGap)
+                    cli.Warn([evt.Actor.Attributes.GetValueOrDefault("message", "events are missing")]);
+                if (isGap && (string.IsNullOrEmpty(_format) || _filters is not null))
+                    continue; // the daemon reports a gap even if the filters exclude its event
                 if (string.IsNullOrEmpty(_format))
                     await cli.Out.WriteLineAsync(Text(evt));
                 else if (_format == "json")

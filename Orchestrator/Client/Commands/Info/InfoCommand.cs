@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Rendering;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Info;
 
@@ -54,6 +55,8 @@ internal static class InfoCommand
             text.Line("Quorum", swarm.Quorum is { } quorum ? QuorumLine.Of(quorum) : null, 1);
             text.Line("Nodes", swarm.Nodes.ToString(CultureInfo.InvariantCulture), 1);
             WriteHeartbeatSettings(text, swarm.Cluster?.Spec);
+            text.Line("Log Retention", swarm.Cluster?.Spec?.Labels?.GetValueOrDefault(LabelNames.LogRetention), 1);
+            text.Line("Log Archive Size", swarm.Cluster?.Spec?.Labels?.GetValueOrDefault(LabelNames.LogArchiveSize), 1);
             text.List("Address Pools", swarm.Cluster?.DefaultAddrPool, 1);
             if (swarm.Cluster is { DataPathPort: > 0 and var port })
                 text.Line("Data Port", $"{Numbers.Text(port)}/udp", 1);

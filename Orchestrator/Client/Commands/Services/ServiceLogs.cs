@@ -12,6 +12,7 @@ internal static class ServiceLogs
         [
             "swarmnet service logs --follow web", "swarmnet service logs --tail 100 --since 10m --timestamps web",
             "swarmnet service logs --task 2 --grep timeout web", "swarmnet service logs --container migrate web",
+            "swarmnet service logs --since 2d --grep Traceback web",
         ],
         Usage = ArgumentSyntax.Exactly(1, "SERVICE|TASK"),
         Completes = ServiceClient.Kind,
@@ -25,8 +26,17 @@ internal static class ServiceLogs
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var lines = LogView.Selection(cli) with { Task = cli.Text("--task") };
-        var (target, service) = await FindAsync(cli, cli.Arguments[0], ct);
-        return await LogView.ShowAsync(cli, target, lines, [service], ct);
+        var name = cli.Arguments[0];
+        (LogTarget Target, ServiceDto Service) found;
+        try
+        {
+            found = await FindAsync(cli, name, ct);
+        }
+        catch (CliException notFound) when (notFound.ExitCode == ExitCode.NotFound && lines.HasPeriod)
+        {
+            return await LogView.ShowRemovedAsync(cli, new LogTarget(LogScope.Service, name), lines, notFound, ct);
+        }
+        return await LogView.ShowAsync(cli, found.Target, lines, [found.Service], ct);
     }
 
     private static async Task<(LogTarget Target, ServiceDto Service)> FindAsync(

@@ -16,8 +16,10 @@ internal static class StackLogs
     {
         var (stack, lines) = (cli.Arguments[0], LogView.Selection(cli));
         var services = await cli.Api.ListStackServicesAsync(stack, ct);
-        if (services.Count == 0)
-            throw await StackNames.NoStackAsync(cli, stack, ct);
-        return await LogView.ShowAsync(cli, new LogTarget(LogScope.Stack, stack), lines, services, ct);
+        var target = new LogTarget(LogScope.Stack, stack);
+        if (services.Count > 0)
+            return await LogView.ShowAsync(cli, target, lines, services, ct);
+        var notFound = await StackNames.NoStackAsync(cli, stack, ct);
+        return lines.HasPeriod ? await LogView.ShowRemovedAsync(cli, target, lines, notFound, ct) : throw notFound;
     }
 }

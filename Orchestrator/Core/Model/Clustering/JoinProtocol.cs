@@ -52,6 +52,12 @@ public static class ClusterPaths
     /// <summary>POST, managers only: <see cref="LeaderViewRequest"/> → <see cref="LeaderViewResponse"/>.</summary>
     public const string LeaderView = "/swarmnet/v1/manager/view";
 
+    /// <summary>POST, on any manager: <see cref="ArchiveBatch"/> → <see cref="ArchiveReceipt"/>.</summary>
+    public const string Archive = "/swarmnet/v1/log-archive";
+
+    /// <summary>POST, between any two managers: <see cref="ArchiveInventory"/> → <see cref="ArchiveBatch"/>.</summary>
+    public const string ArchiveCopy = "/swarmnet/v1/manager/log-archive";
+
     /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by a node dialing back: a duplex byte stream.</summary>
     public const string Streams = "/swarmnet/v1/streams";
 

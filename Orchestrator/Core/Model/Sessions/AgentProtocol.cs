@@ -94,6 +94,9 @@ public sealed record SessionSettings : ManagerMessage
 
     /// <summary>The interval between usage reports.</summary>
     [Key(6)] public TimeSpan UsagePeriod { get; init; }
+
+    /// <summary>What the node sends to each of the <see cref="Managers"/>.</summary>
+    [Key(7)] public ArchiveMode Archive { get; init; }
 }
 
 /// <summary>The node's tasks: a <see cref="Complete"/> set, or a delta against the set numbered
@@ -300,7 +303,30 @@ public sealed record LogOptions
 
     [Key(7)] public bool AllContainers { get; init; }
 
+    /// <summary>Later starts for single containers. An agent may ignore them, and send earlier lines too.</summary>
+    [Key(8)] public ImmutableArray<LogResumePoint> ResumePoints { get; init; } = [];
+
+    /// <summary>Probably few lines follow <see cref="Since"/>, so a runtime may look for it from the end.</summary>
+    [Key(9)] public bool IsNearEnd { get; init; }
+
     public bool SelectsContainers => AllContainers || Container.Length > 0;
+
+    /// <param name="container">empty for the main container</param>
+    public LogOptions For(TaskId task, string container) =>
+        ResumePoints.FirstOrDefault(point => point.TaskId == task && point.Container == container) is { } resumed
+            ? this with { Since = Since > resumed.Since ? Since : resumed.Since, IsNearEnd = true }
+            : this;
+}
+
+[MessagePackObject]
+public sealed record LogResumePoint
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    /// <summary>Empty for the main container.</summary>
+    [Key(1)] public string Container { get; init; } = "";
+
+    [Key(2)] public DateTimeOffset Since { get; init; }
 }
 
 public enum LogStream
@@ -330,6 +356,9 @@ public sealed record LogLine : LogMessage
 
     /// <summary>The init container or sidecar that wrote it; empty for the main container.</summary>
     [Key(4)] public string Container { get; init; } = "";
+
+    /// <summary>A system line about lines that are lost for good. Unlike a failure, it fails no request.</summary>
+    [Key(5)] public bool IsWarning { get; init; }
 
     /// <summary>A line that reports a gap in the log.</summary>
     public static LogLine Notice(TaskId task, string text, DateTimeOffset now) =>

@@ -32,6 +32,9 @@ public sealed record ExecStreamRequest : StreamRequest
     /// <summary>The command only reads, so an interruption may let a script continue. Its children are killed first,
     /// because PostgreSQL as PID 1 restarts if it inherits one.</summary>
     [Key(10)] public bool KillsChildrenFirst { get; init; }
+
+    /// <summary>If set, the node archives the output, and adds the fields about itself and the task.</summary>
+    [Key(11)] public ArchiveSource? ArchivedAs { get; init; }
 }
 
 /// <summary>Transfers a tar archive from or to a task.</summary>

@@ -5,10 +5,12 @@ using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.LogArchive;
 
 namespace Orchestrator.Manager.Api.Audit;
 
-/// <summary>Searches the audit logs of all managers, or of one node. The local log needs no quorum.</summary>
+/// <summary>Searches the log archive and the audit logs of all managers, or those of one node. Needs no quorum.
+/// </summary>
 internal sealed class AuditEndpoint(ApiContext context)
 {
     private static readonly Permission Read = new(Verb.Read, "audit");
@@ -29,23 +31,50 @@ internal sealed class AuditEndpoint(ApiContext context)
         var manager = context.Manager;
         if (manager is null && named.Length > 0)
             throw NodeRoleErrors.NotManager(context.Node.Status);
-        Node[] nodes = named.Length > 0
-            ? [Lookups.Node(manager!.Store.Current, named)]
-            : [.. manager?.Store.Current.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];
+        var archive = await ArchiveView.OpenAsync(manager?.Archive, group => group.IsAudit, http.RequestAborted);
+        var nodes = NodesOf(manager?.Store.Current, named, archive);
         List<Task<AuditResultDto>> searches =
             [.. nodes.Where(node => node.Id != self).Select(node => SearchNodeAsync(manager!, node, query, http))];
-        if (context.Audit is { } localLog && (named.Length == 0 || nodes[0].Id == self))
+        if (context.Audit is { } localLog && (named.Length == 0 || nodes.Any(node => node.Id == self)))
             searches.Add(ReadLocalAsync());
         var parts = await Task.WhenAll(searches);
+        var (archived, gaps) = await ArchivedAudit.SearchAsync(
+            archive, query,
+            source => named.Length == 0 || IsNamed(source, named) || source.NodeId == nodes.FirstOrDefault()?.Key,
+            http.RequestAborted);
+        // Most entries are also in their node's own log, and a host that has joined again has archived them twice.
+        var entries = parts.SelectMany(part => part.Entries).ToList();
+        var known = entries.Select(entry => entry with { Node = "" }).ToHashSet();
+        entries.AddRange(archived.Select(found => ToDto(found.Node, found.Entry))
+            .Where(entry => known.Add(entry with { Node = "" })));
         await Respond.JsonAsync(http, new AuditResultDto
         {
-            Entries = [.. parts.SelectMany(part => part.Entries).OrderBy(entry => entry.Time).TakeLast(query.Limit)],
-            Warnings = [.. parts.SelectMany(part => part.Warnings)],
+            Entries = [.. entries.OrderBy(entry => entry.Time).TakeLast(query.Limit)],
+            Warnings = [.. parts.SelectMany(part => part.Warnings), .. gaps],
         }, AccessJson.Wire.AuditResultDto);
 
         async Task<AuditResultDto> ReadLocalAsync() =>
             ToDto(context.Node.Engine.Hostname, await localLog.SearchAsync(query, http.RequestAborted));
     }
+
+    /// <returns>none for a removed node whose entries are archived</returns>
+    private static Node[] NodesOf(StateSnapshot? state, string named, ArchiveView archive)
+    {
+        if (named.Length == 0)
+            return [.. state?.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];
+        try
+        {
+            return [Lookups.Node(state!, named)];
+        }
+        catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound
+            && archive.Sources.Any(found => IsNamed(found.Source, named)))
+        {
+            return [];
+        }
+    }
+
+    private static bool IsNamed(ArchiveSource source, string named) =>
+        source.NodeId == named || source.Hostname.Equals(named, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Hides the entries of an earlier namespace with the same name, which belonged to another team.</summary>
     private AuditStreamRequest LimitToNamespaceLifetime(AuditStreamRequest query, Caller caller)
@@ -98,16 +127,13 @@ internal sealed class AuditEndpoint(ApiContext context)
         }
     }
 
-    private static AuditResultDto ToDto(string node, IEnumerable<AuditEntry> entries) => new()
+    private static AuditResultDto ToDto(string node, IEnumerable<AuditEntry> entries) =>
+        new() { Entries = [.. entries.Select(entry => ToDto(node, entry))] };
+
+    private static AuditEntryDto ToDto(string node, AuditEntry entry) => new()
     {
-        Entries =
-        [
-            .. entries.Select(entry => new AuditEntryDto
-            {
-                Time = entry.Time, Node = node, User = entry.User, From = entry.From, Namespace = entry.Namespace,
-                Action = entry.Action, Target = entry.Target, Request = entry.Request, Result = entry.Result,
-                Status = entry.Status,
-            }),
-        ],
+        Time = entry.Time, Node = node, User = entry.User, From = entry.From, Namespace = entry.Namespace,
+        Action = entry.Action, Target = entry.Target, Request = entry.Request, Result = entry.Result,
+        Status = entry.Status,
     };
 }

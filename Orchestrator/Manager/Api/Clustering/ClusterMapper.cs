@@ -60,7 +60,7 @@ internal static class ClusterMapper
         };
         var problem = HeartbeatTimeouts.ProblemOf(read) ?? Rescheduling.ProblemOf(read)
             ?? MemoryPressure.ProblemOf(read) ?? UsagePlacement.Validate(read, current)
-            ?? ClusterOpenPorts.ProblemOf(read)
+            ?? ClusterOpenPorts.ProblemOf(read) ?? ArchiveLimits.ProblemOf(read)
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label));
         return problem is null ? PrometheusSettings.Read(read, current) : throw ApiException.Bad(problem);
     }

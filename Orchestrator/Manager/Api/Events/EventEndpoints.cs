@@ -8,7 +8,7 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>Streams the cluster's live events and those of the last day, merged with Docker engine events.</summary>
+/// <summary>Streams the cluster's live and past events, merged with Docker engine events.</summary>
 internal sealed class EventEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/events", StreamAsync).Requires(Verb.Read, "event");
@@ -64,19 +64,29 @@ internal sealed class EventEndpoints(ApiContext context)
         var cursor = http.Cursor("after")
             ?? (since is null ? EventCursor.After(manager.State.Index) : EventCursor.Start);
         await writer.BeginAsync();
+        if (manager.Store.Current.Events is var log && log.LastDropped.IsAfter(cursor))
+        {
+            await foreach (var events in new PastEvents(manager, log, since, until).ReadAsync(cursor, ct).Chunk(256))
+                await WriteAsync(events);
+            cursor = log.LastDropped;
+        }
         try
         {
             await foreach (var events in EventStream.FollowAsync(manager, cursor, stop.Token))
-                await writer.WriteAsync(buffer =>
-                {
-                    foreach (var item in events.Where(item => IsWithin(item, since, until) && filter.Matches(item)))
-                        Respond.Write(buffer, item, WireJson.Default.EventDto);
-                }, http.RequestAborted);
+                await WriteAsync(events);
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
             // The requested end time was reached.
         }
+
+        Task WriteAsync(IEnumerable<EventDto> events) => writer.WriteAsync(buffer =>
+        {
+            foreach (var item in events.Where(item => IsWithin(item, since, until) && IsWanted(item)))
+                Respond.Write(buffer, item, WireJson.Default.EventDto);
+        }, http.RequestAborted);
+
+        bool IsWanted(EventDto item) => filter.Matches(item) || (item.Type == EventMapper.Daemon && http.Flag("gaps"));
     }
 
     private static bool IsWithin(EventDto item, DateTimeOffset? since, DateTimeOffset? until) =>

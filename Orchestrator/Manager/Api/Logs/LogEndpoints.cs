@@ -5,11 +5,15 @@ using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Manager.LogArchive;
 
 namespace Orchestrator.Manager.Api.Logs;
 
 internal sealed class LogEndpoints(ApiContext context)
 {
+    /// <summary>A shorter text is more likely a mistyped name than the beginning of an ID.</summary>
+    private const int MinPrefixLength = 6;
+
     public void Map(IEndpointRouteBuilder routes)
     {
         MapLogs("/services/{id}/logs", ServiceAsync);
@@ -21,53 +25,116 @@ internal sealed class LogEndpoints(ApiContext context)
             .Requires(Verb.Read, "log");
     }
 
-    private static Task ServiceAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    /// <summary>A period includes the earlier services of the same name.</summary>
+    private static async Task ServiceAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
-        var service = Lookups.Service(manager.State, http.RouteText("id"));
-        return ServicesAsync(http, manager, [service.Id], service.Spec.Template.Container.Tty, ct);
+        Service service;
+        try
+        {
+            service = Lookups.Service(manager.State, http.RouteText("id"));
+        }
+        catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
+        {
+            await RemovedAsync(http, manager, e, ct);
+            return;
+        }
+        var log = await ReadingAsync(http, manager, group => group.Name == service.Spec.Name, _ => true, ct);
+        await ServicesAsync(http, manager, [service.Id], log, service.Spec.Template.Container.Tty, ct);
     }
 
-    /// <summary>Merges the logs of the stack's current services by time.</summary>
-    private static Task StackAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    /// <summary>Merges the logs of the stack's services by time. A period includes its removed services.</summary>
+    private static async Task StackAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
         var stack = http.RouteText("id");
-        var services = new StackObjects(manager.State, stack).Services.Select(item => item.Id).ToImmutableArray();
-        return services.IsEmpty
-            ? throw ApiException.Missing($"nothing found in stack: {stack}")
-            : ServicesAsync(http, manager, services, tty: false, ct);
+        var services = new StackObjects(manager.State, stack).Services.ToList();
+        var names = services.Select(service => service.Spec.Name).ToHashSet();
+        var log = await ReadingAsync(
+            http, manager, group => group.Stack == stack || names.Contains(group.Name), _ => true, ct);
+        if (services.Count == 0 && log.Archived.IsEmpty)
+            throw ApiException.Missing($"nothing found in stack: {stack}");
+        await ServicesAsync(http, manager, [.. services.Select(service => service.Id)], log, tty: false, ct);
+    }
+
+    private static async Task TaskAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    {
+        var state = manager.State;
+        ServiceTask task;
+        try
+        {
+            task = Lookups.Task(state, http.RouteText("id"));
+        }
+        catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
+        {
+            await RemovedAsync(http, manager, e, ct);
+            return;
+        }
+        var spec = state.SpecOf(task);
+        var log = await ReadingAsync(
+            http, manager, group => group.Name == spec.Name, source => source.TaskId == task.Key, ct);
+        ContainerChoice.Require(state, [task], [], log.Options.Container);
+        await Response(http, manager, spec.Template.Container.Tty, log).SendAsync(log.ReadAsync([task], ct), ct);
+    }
+
+    /// <summary>Finds a service or a task that only the archive has.</summary>
+    private static async Task RemovedAsync(
+        HttpContext http, ManagerContext manager, ApiException notFound, CancellationToken ct)
+    {
+        var text = http.RouteText("id");
+        var all = await ViewAsync(manager, _ => true, ct);
+        var isName = all.Groups.Any(group => group.Name == text);
+        var groups = (isName
+            ? all.Groups.Where(group => group.Name == text)
+            : all.Sources.Select(found => found.Source).Where(HasId).Select(source => source.Group)).ToHashSet();
+        var log = await ReadingAsync(http, manager, groups.Contains, source => isName || HasId(source), ct);
+        if (log.Archived.IsEmpty)
+            throw notFound;
+        await Response(http, manager, tty: false, log).SendAsync(log.ReadAsync([], ct), ct);
+
+        bool HasId(ArchiveSource source) => text.Length >= MinPrefixLength
+            && (source.ServiceId.StartsWith(text, StringComparison.Ordinal)
+                || source.TaskId.StartsWith(text, StringComparison.Ordinal));
     }
 
     private static Task ServicesAsync(
-        HttpContext http, ManagerContext manager, ImmutableArray<ServiceId> services, bool tty, CancellationToken ct)
+        HttpContext http, ManagerContext manager, ImmutableArray<ServiceId> services, LogReading reading, bool tty,
+        CancellationToken ct)
     {
-        var options = LogRequestReader.Options(http);
-        var state = manager.State;
-        ContainerChoice.Require(
-            state, services.SelectMany(service => state.TasksOf(service).Values),
-            services.Select(state.Service).OfType<Service>(), options.Container);
-        var log = new ServiceLog(manager, services, options) { Filter = http.Argument("task") };
-        if (!options.Follow && !log.HasTasks)
-            throw ApiException.Missing($"no task matches this slot, node or ID prefix: {log.Filter}");
-        return Response(http, manager, tty, options).SendAsync(log.ReadAsync(ct), ct);
+        var (state, options) = (manager.State, reading.Options);
+        var log = new ServiceLog(manager, services, reading) { Filter = new(http.Argument("task")) };
+        if (reading.Archived.IsEmpty)
+        {
+            ContainerChoice.Require(
+                state, services.SelectMany(service => state.TasksOf(service).Values),
+                services.Select(state.Service).OfType<Service>(), options.Container);
+            if (!options.Follow && !log.HasTasks)
+                throw ApiException.Missing($"no task matches this slot, node or ID prefix: {log.Filter.Text}");
+        }
+        return Response(http, manager, tty, reading).SendAsync(log.ReadAsync(ct), ct);
     }
 
-    private static Task TaskAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    private static Task<ArchiveView> ViewAsync(
+        ManagerContext manager, Func<ArchiveGroup, bool> groups, CancellationToken ct) => ArchiveView.OpenAsync(
+        manager.Archive,
+        group => group.Kind == ArchiveKind.Output && group.Namespace == manager.Namespace && groups(group), ct);
+
+    private static async Task<LogReading> ReadingAsync(
+        HttpContext http, ManagerContext manager, Func<ArchiveGroup, bool> groups, Func<ArchiveSource, bool> sources,
+        CancellationToken ct)
     {
-        var state = manager.State;
-        var task = Lookups.Task(state, http.RouteText("id"));
-        var options = LogRequestReader.Options(http);
-        ContainerChoice.Require(state, [task], [], options.Container);
-        return Response(http, manager, state.SpecOf(task).Template.Container.Tty, options)
-            .SendAsync(manager.Logs.ReadAsync([task], options, ct), ct);
+        var (options, search) = (LogRequestReader.Options(http), LogSearch.Of(http));
+        var (view, filter) = (await ViewAsync(manager, groups, ct), new TaskFilter(http.Argument("task")));
+        return new(
+            manager, options, search,
+            new(view, manager, options, search, source => sources(source) && filter.Selects(source)));
     }
 
-    private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)
+    private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogReading log)
     {
+        var options = log.Options;
         tty &= !options.SelectsContainers; // the containers' TTY settings may differ, so their lines are always framed
         var format = new LogFrameFormat(!tty, http.Flag("timestamps"), http.Flag("details"), options.SelectsContainers);
-        var search = LogSearch.Of(http);
-        return tty && search is not null
+        return tty && log.Search is not null
             ? throw ApiException.Bad("cannot search this log: terminal output (--tty) is not split into lines")
-            : new LogResponse(http, manager.Store, format, search, options.Follow);
+            : new LogResponse(http, manager, format, log);
     }
 }

@@ -17,9 +17,10 @@ internal static class LogFrame
     /// <summary>Nine fractional digits, of which .NET timestamps provide seven.</summary>
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'00Z '";
 
-    public static void Write(IBufferWriter<byte> output, LogLine line, ServiceTask? task, LogFrameFormat format)
+    /// <param name="details">the attributes of the line's task</param>
+    public static void Write(IBufferWriter<byte> output, LogLine line, string details, LogFrameFormat format)
     {
-        var prefix = Encoding.UTF8.GetBytes(Prefix(line, task, format));
+        var prefix = Encoding.UTF8.GetBytes(Prefix(line, details, format));
         if (format.Framed)
             Header(output, line.Stream, prefix.Length + line.Text.Length);
         output.Write(prefix);
@@ -34,16 +35,13 @@ internal static class LogFrame
         output.Write(text);
     }
 
-    private static string Prefix(LogLine line, ServiceTask? task, LogFrameFormat format)
+    private static string Prefix(LogLine line, string details, LogFrameFormat format)
     {
         var time = format.Timestamps
             ? line.Timestamp.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)
             : "";
         return format.Details
-            ? $"{time}com.docker.swarm.node.id={task?.NodeId?.Value},"
-                + $"com.docker.swarm.service.id={task?.ServiceId.Value},"
-                + $"com.docker.swarm.task.id={line.TaskId.Value}"
-                + (format.NamesContainers ? $",com.docker.swarm.container.name={line.Container} " : " ")
+            ? $"{time}{details}{(format.NamesContainers ? $",com.docker.swarm.container.name={line.Container}" : "")} "
             : time;
     }
 

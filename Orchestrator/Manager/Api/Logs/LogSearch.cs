@@ -6,6 +6,10 @@ namespace Orchestrator.Manager.Api.Logs;
 
 internal sealed class LogSearch(byte[] substring, Regex? regex, DateTimeOffset? end)
 {
+    public ReadOnlyMemory<byte> Substring => substring;
+
+    public DateTimeOffset? Until => end;
+
     /// <returns>null if the request has no filter</returns>
     public static LogSearch? Of(HttpContext http)
     {
@@ -16,10 +20,11 @@ internal sealed class LogSearch(byte[] substring, Regex? regex, DateTimeOffset? 
     }
 
     /// <summary>System lines, which explain why a log is incomplete, always match.</summary>
-    public bool Matches(LogLine line) => line.Stream == LogStream.System
-        || ((end is null || line.Timestamp <= end)
-            && line.Text.Span.IndexOf(substring) >= 0
-            && regex?.IsMatch(Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')) != false);
+    public bool Matches(LogLine line) =>
+        line.Stream == LogStream.System || (!(line.Timestamp > end) && Matches(line.Text));
+
+    public bool Matches(ReadOnlyMemory<byte> text) => text.Span.IndexOf(substring) >= 0
+        && regex?.IsMatch(Encoding.UTF8.GetString(text.Span.TrimEnd((byte)'\n'))) != false;
 
     private static Regex Compile(string pattern) =>
         ClientPattern.TryParse(pattern, out var problem) ?? throw ApiException.Bad($"regex: {problem}");

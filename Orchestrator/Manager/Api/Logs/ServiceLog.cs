@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Orchestrator.Manager.Api.Tasks;
@@ -7,7 +6,7 @@ namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>Reads the logs of services. When following, later tasks are read from their first line.</summary>
 /// <remarks>Following ends once the services are removed and their tasks' logs are complete.</remarks>
-internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceId> services, LogOptions options)
+internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceId> services, LogReading reading)
 {
     private const int BufferedLines = 256;
 
@@ -16,17 +15,18 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
 
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
 
-    /// <summary>Selects tasks by slot, task id prefix or node; empty selects all.</summary>
-    public string Filter { get; init; } = "";
+    public TaskFilter Filter { get; init; } = new("");
 
     /// <summary>False if <see cref="Filter"/> matches no task, which may be a typo.</summary>
-    public bool HasTasks => Filter.Length == 0 || TasksIn(manager.State).Any(IsSelected);
+    public bool HasTasks => Filter.Text.Length == 0 || TasksIn(manager.State).Any(IsSelected);
+
+    private LogOptions Options => reading.Options;
 
     public async IAsyncEnumerable<LogLine> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        if (!options.Follow)
+        if (!Options.Follow)
         {
-            await foreach (var line in manager.Logs.ReadAsync(TakeAll(manager.State), options, ct))
+            await foreach (var line in reading.ReadAsync(TakeAll(manager.State), ct))
                 yield return line;
             yield break;
         }
@@ -73,12 +73,14 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     private async Task StartReadersAsync(List<Task> readers, CancellationTokenSource stop)
     {
         var first = manager.State;
-        readers.Add(PumpAsync(TakeAll(first), options, stop));
-        var fromStart = options with { Tail = -1, Since = null };
+        readers.Add(PumpAsync(reading.ReadAsync(TakeAll(first), stop.Token), stop));
+        if (services.IsEmpty)
+            return;
+        var fromStart = Options with { Tail = -1, Since = null };
         await foreach (var change in manager.Store.WatchAsync(first.Index, stop.Token))
         {
             if (TakeNew(change.Snapshot, Changed(change)) is { Count: > 0 } tasks)
-                readers.Add(PumpAsync(tasks, fromStart, stop));
+                readers.Add(PumpAsync(manager.Logs.ReadAsync(tasks, fromStart, stop.Token), stop));
             readers.RemoveAll(reader => reader.IsCompletedSuccessfully);
             if (services.All(service => change.Snapshot.Service(service) is null))
                 return;
@@ -86,13 +88,12 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     }
 
     /// <summary>A failed reader cancels all the others, so that the log has no unreported gap.</summary>
-    private async Task PumpAsync(IReadOnlyList<ServiceTask> tasks, LogOptions readOptions, CancellationTokenSource stop)
+    private async Task PumpAsync(IAsyncEnumerable<LogLine> lines, CancellationTokenSource stop)
     {
         try
         {
-            if (tasks.Count > 0)
-                await foreach (var line in manager.Logs.ReadAsync(tasks, readOptions, stop.Token))
-                    await _lines.Writer.WriteAsync(line, stop.Token);
+            await foreach (var line in lines)
+                await _lines.Writer.WriteAsync(line, stop.Token);
         }
         catch
         {
@@ -111,24 +112,16 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     /// <summary>The selected tasks that have a log and no reader yet. Marks them as known.</summary>
     private IReadOnlyList<ServiceTask> TakeNew(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
     [
-        .. tasks.Where(task => HasLog(task) && IsSelected(task) && ContainerChoice.Has(state, task, options.Container)
+        .. tasks.Where(task => HasLog(task) && IsSelected(task) && ContainerChoice.Has(state, task, Options.Container)
             && _known.Add(task.Key)),
     ];
 
-    private bool IsSelected(ServiceTask task) => Filter.Length == 0
-        || Filter == task.Slot.ToString(CultureInfo.InvariantCulture) || MatchesIdPrefix(task) || MatchesNode(task);
-
-    /// <summary>A number always selects a slot, never an id.</summary>
-    private bool MatchesIdPrefix(ServiceTask task) =>
-        !Filter.All(char.IsAsciiDigit) && task.Key.StartsWith(Filter, StringComparison.Ordinal);
-
-    private bool MatchesNode(ServiceTask task) =>
-        task.NodeId is { } node && (node.Value == Filter || manager.State.Node(node)?.Description.Hostname == Filter);
+    private bool IsSelected(ServiceTask task) => Filter.Selects(manager.State, task);
 
     /// <summary>An init container has a log even if the main container never starts.</summary>
     private bool HasLog(ServiceTask task) => task.NodeId is not null
         && (task.Status.State is >= TaskState.Starting and not TaskState.Rejected || HasSelectedContainer(task));
 
     private bool HasSelectedContainer(ServiceTask task) => task.Status.Containers.Any(container =>
-        container.ContainerId.Length > 0 && (options.AllContainers || container.Name == options.Container));
+        container.ContainerId.Length > 0 && (Options.AllContainers || container.Name == Options.Container));
 }

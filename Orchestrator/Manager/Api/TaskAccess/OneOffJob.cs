@@ -1,5 +1,6 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
@@ -17,6 +18,13 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(10);
 
     public string? Warning => plan.Warning;
+
+    /// <summary>The command's output belongs to the log of the service; null if that is not archived.</summary>
+    public ArchiveSource? ArchivedAs => !ArchivedOutput.IsKept(source.Spec.Labels, source.Spec.Template) ? null : new()
+    {
+        Group = ArchivedOutput.GroupOf(source.Namespace, source.Spec.Name, source.Spec.Labels),
+        ServiceId = source.Key, Container = PodOptions.MainName.Of(source.Spec),
+    };
 
     /// <param name="target">see <see cref="TaskTargets.Find"/></param>
     /// <exception cref="ApiException">there is no such service, or the caller may not copy it</exception>

@@ -82,7 +82,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         {
             var request = TaskAccessRequests.Exec(default, json);
             var task = await job.StartAsync(ct);
-            return (task.NodeId!.Value, request with { TaskId = task.Id });
+            return (task.NodeId!.Value, request with { TaskId = task.Id, ArchivedAs = job.ArchivedAs });
         }
     }
 

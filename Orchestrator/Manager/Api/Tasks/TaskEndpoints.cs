@@ -52,8 +52,12 @@ internal sealed class TaskEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var state = context.RequireManager(http).State;
-        var task = Lookups.Task(state, http.RouteText("id"));
+        var manager = context.RequireManager(http);
+        var (state, id) = (manager.State, http.RouteText("id"));
+        if (UserAgents.IsDocker(manager.UserAgent)
+            && manager.RecalledTasks.Find(manager.Namespace, id, manager.Time.GetUtcNow()) is { } recalled)
+            return Respond.JsonAsync(http, recalled, WireJson.Default.TaskDto);
+        var task = Lookups.Task(state, id);
         var mapper = new TaskMapper(state) { Caller = Caller.Of(http) };
         return Respond.JsonAsync(http, mapper.ToDto(task), WireJson.Default.TaskDto);
     }

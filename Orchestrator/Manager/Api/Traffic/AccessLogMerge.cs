@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Leader.Traffic;
 
 namespace Orchestrator.Manager.Api.Traffic;
@@ -20,15 +21,21 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     private readonly Channel<AccessLogLineDto> _live = Channel.CreateBounded<AccessLogLineDto>(LinesPerWrite);
     private readonly DateTimeOffset _startedAt = manager.Time.GetUtcNow();
 
+    /// <summary>The client has named a start or an end, so the log archive is read too.</summary>
+    public bool HasPeriod { get; init; }
+
     public async Task RunAsync(Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
     {
+        var archived = await ArchivedRequests.OpenAsync(manager, request, HasPeriod, ct);
+        foreach (var warning in archived.Warnings())
+            await write([new AccessLogLineDto { Time = _startedAt, Warning = warning }]);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, NewFeed);
         ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past)];
-        var reading = _live.Writer.CompleteAfterAsync(ReadNodesAsync(nodes, lifetime.Token));
+        var reading = _live.Writer.CompleteAfterAsync(ReadNodesAsync(nodes, archived, lifetime.Token));
         try
         {
-            await WritePastAsync(past, write, ct);
+            await WritePastAsync(past, archived, write, ct);
             while (await _live.Reader.WaitToReadAsync(ct))
             {
                 if (request.Follow && _live.Reader.Count < LinesPerWrite / 2) // no delay while there is a backlog
@@ -47,12 +54,14 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     }
 
     private async Task WritePastAsync(
-        ChannelReader<AccessLogLineDto>[] past, Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
+        ChannelReader<AccessLogLineDto>[] past, ArchivedRequests archived,
+        Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
     {
         var merge = new TimeMerge<AccessLogLineDto>(line => line.Time, MergeTimeout, null, manager.Time);
         var (tail, order) = (new PriorityQueue<AccessLogLineDto, (DateTimeOffset, long)>(), 0L);
-        await foreach (var line in merge.ReadAsync(past, ct))
-            if (request.Tail is null)
+        var lines = OrderedMerge.ReadAsync(archived.ReadAsync(ct), merge.ReadAsync(past, ct), line => line.Time, ct);
+        await foreach (var line in lines)
+            if (request.Tail is null || line.Warning is not null)
                 await write([line]);
             else if (tail.Count < request.Tail)
                 tail.Enqueue(line, (line.Time, order++));
@@ -63,15 +72,16 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     }
 
     /// <summary>While following, reconnects to lost nodes and connects to new ones.</summary>
-    private async Task ReadNodesAsync(Dictionary<NodeId, NodeFeed> feeds, CancellationToken until)
+    private async Task ReadNodesAsync(
+        Dictionary<NodeId, NodeFeed> feeds, ArchivedRequests archived, CancellationToken until)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(until);
         var ct = lifetime.Token;
         try
         {
-            foreach (var feed in feeds.Values)
+            foreach (var (node, feed) in feeds)
                 // A node that ignores the end time would take the tail from later entries.
-                feed.Start(request.Until is null ? request : request with { Tail = null }, ct);
+                feed.Start(archived.RestOf(node, request.Until is null ? request : request with { Tail = null }), ct);
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);

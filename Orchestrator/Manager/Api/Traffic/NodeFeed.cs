@@ -76,7 +76,7 @@ internal sealed class NodeFeed(ManagerContext manager, Node node, ChannelWriter<
             foreach (var entry in batch.Entries.Where(query.Matches))
             {
                 Newest = Newest > entry.Time ? Newest : entry.Time;
-                await (_isLive ? live : _past.Writer).WriteAsync(LineOf(entry), ct);
+                await (_isLive ? live : _past.Writer).WriteAsync(LineOf(entry, node.Description.Hostname), ct);
             }
             isCaughtUp |= batch.IsCaughtUp;
             if (isCaughtUp)
@@ -102,9 +102,9 @@ internal sealed class NodeFeed(ManagerContext manager, Node node, ChannelWriter<
             Warning = $"requests of node {node.Description.Hostname} may be missing: {problem}",
         }, ct);
 
-    private AccessLogLineDto LineOf(AccessLogEntry entry) => new()
+    public static AccessLogLineDto LineOf(AccessLogEntry entry, string node) => new()
     {
-        Time = entry.Time, Node = node.Description.Hostname, Service = Wire.OrNull(entry.Service),
+        Time = entry.Time, Node = node, Service = Wire.OrNull(entry.Service),
         Caller = CallerOf(entry), Client = entry.Client, Method = entry.Method, Scheme = entry.Scheme,
         Host = entry.Host, Path = entry.Path, Protocol = entry.Protocol, Status = entry.Status,
         DurationMs = double.IsFinite(entry.DurationMs) ? entry.DurationMs : 0, Task = Wire.OrNull(entry.Task),

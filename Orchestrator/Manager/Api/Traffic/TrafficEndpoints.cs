@@ -33,7 +33,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
 
     private Task StreamAsync(HttpContext http) => context.WhileManagerAsync(http, async (manager, ct) =>
     {
-        var log = new AccessLogMerge(manager, RequestOf(http, manager));
+        var log = new AccessLogMerge(manager, await RequestOfAsync(http, manager)) { HasPeriod = HasPeriod(http) };
         await Respond.BeginAsync(http, "application/x-ndjson");
         await log.RunAsync(async lines =>
         {
@@ -46,7 +46,10 @@ internal sealed class TrafficEndpoints(ApiContext context)
 
     private Task SummarizeAsync(HttpContext http) => context.WhileManagerAsync(http, async (manager, ct) =>
     {
-        var log = new AccessLogMerge(manager, RequestOf(http, manager) with { Follow = false });
+        var log = new AccessLogMerge(manager, await RequestOfAsync(http, manager) with { Follow = false })
+        {
+            HasPeriod = HasPeriod(http),
+        };
         await Respond.BeginAsync(http, "application/json"); // a long log would exceed a client's timeout for headers
         var summary = new AccessSummary();
         await log.RunAsync(lines =>
@@ -60,7 +63,9 @@ internal sealed class TrafficEndpoints(ApiContext context)
         await http.Response.BodyWriter.WriteAsync(buffer.WrittenMemory, ct);
     });
 
-    private static AccessLogStreamRequest RequestOf(HttpContext http, ManagerContext manager)
+    private static bool HasPeriod(HttpContext http) => (http.Timestamp("since") ?? http.Timestamp("until")) is not null;
+
+    private static async Task<AccessLogStreamRequest> RequestOfAsync(HttpContext http, ManagerContext manager)
     {
         var (state, since, name) = (manager.State, http.Timestamp("since"), http.Argument("service"));
         var tail = http.Argument("tail") == "all" ? null : http.Number("tail", "line");
@@ -74,10 +79,15 @@ internal sealed class TrafficEndpoints(ApiContext context)
             && state.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace) is { } ns
             && !(since > ns.Meta.CreatedAt))
             since = ns.Meta.CreatedAt;
+        // The archive may have the requests of a service that was removed, or that no longer has a route.
+        var archived = name.Length > 0 && HasPeriod(http)
+            ? await ArchivedRequests.FindServiceAsync(manager, name, http.RequestAborted)
+            : null;
+        var known = archived is null ? null : state.ServiceNamed(name)?.Key ?? archived;
         return new AccessLogStreamRequest
         {
             Namespace = manager.Namespace,
-            ServiceId = name.Length == 0 ? "" : ProxiedService(state, name).Id.Value,
+            ServiceId = name.Length == 0 ? "" : known ?? ProxiedService(state, name).Id.Value,
             Since = since,
             Until = until,
             Statuses =

@@ -8,17 +8,44 @@ internal sealed class ContainerLogReader(EngineClient client)
 {
     private const int StreamKinds = (int)LogStream.System + 1;
 
+    /// <summary>The messages that are tried before the whole log: see <see cref="ReadFromEndAsync"/>.</summary>
+    private const int NearEndMessages = 1000;
+
     public async IAsyncEnumerable<LogLine> ReadAsync(
         ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {
         var lines = Enumerable.Range(0, StreamKinds).Select(_ => new LineAssembler(container.TaskId)).ToArray();
-        await foreach (var message in ReadMessagesAsync(container, options, ct))
+        var messages = options is { IsNearEnd: true, Since: not null, Tail: < 0, Stdout: true, Stderr: true }
+            ? ReadFromEndAsync(container, options, ct)
+            : ReadMessagesAsync(container, options, ct);
+        await foreach (var message in messages)
         {
             foreach (var line in lines[(int)message.Stream].Add(message))
                 yield return line;
         }
         foreach (var line in lines.SelectMany(stream => stream.Finish()))
             yield return line;
+    }
+
+    /// <summary>The engine decodes the whole log to find a time, but finds a tail at once. A tail that begins before
+    /// the time has all requested messages.</summary>
+    private async IAsyncEnumerable<EngineLogEntry> ReadFromEndAsync(
+        ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
+    {
+        var (isCovered, isReached) = (false, false);
+        var tail = options with { Since = null, Tail = NearEndMessages };
+        await foreach (var message in ReadMessagesAsync(container, tail, ct))
+        {
+            isCovered |= message.Stream != LogStream.System && message.Timestamp < options.Since;
+            if (!isCovered)
+                break;
+            isReached |= message.Timestamp >= options.Since;
+            if (isReached)
+                yield return message;
+        }
+        if (!isCovered)
+            await foreach (var message in ReadMessagesAsync(container, options, ct))
+                yield return message;
     }
 
     private async IAsyncEnumerable<EngineLogEntry> ReadMessagesAsync(

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
@@ -24,11 +25,26 @@ internal readonly record struct EngineLogEntry(LogStream Stream, DateTimeOffset 
         length = text[..Math.Min(text.Length, MaxStampBytes)].IndexOf((byte)' ') + 1;
         if (length <= MinStampBytes || text[4] != '-' || text[10] != 'T' || text[19] != '.')
             return false;
+        if (TryParseUtc(text[..(length - 1)], out time))
+            return true;
         Span<char> stamp = stackalloc char[MaxStampBytes];
         var chars = stamp[..Encoding.Latin1.GetChars(text[..(length - 1)], stamp)];
         if (EngineTime.Parse(chars) is not { } parsed)
             return false;
         time = parsed;
         return true;
+    }
+
+    /// <summary>The usual form, without the general parser, because the log archive reads every line. Without its last
+    /// two digits, it is the round-trip format of .NET.</summary>
+    private static bool TryParseUtc(ReadOnlySpan<byte> stamp, out DateTimeOffset time)
+    {
+        time = default;
+        if (stamp.Length != MinStampBytes || stamp[^1] != 'Z')
+            return false;
+        Span<byte> shortened = stackalloc byte[MinStampBytes - 2];
+        stamp[..shortened.Length].CopyTo(shortened);
+        shortened[^1] = (byte)'Z';
+        return Utf8Parser.TryParse(shortened, out time, out _, 'O') && time.Year > 1;
     }
 }

@@ -182,10 +182,18 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct) =>
         _feed.WatchAsync(_options.SweepPeriod, new TaskSweep(_inspector, Observe).FindChanged, ct);
 
-    public IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct)
+    public IAsyncEnumerable<LogLine> LogsAsync(
+        ContainerObservation container, LogOptions options, CancellationToken ct) =>
+        ReaderOf(container, changed: null).ReadAsync(options, ct);
+
+    public IAsyncEnumerable<LogLine> FollowLazilyAsync(
+        ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct) =>
+        ReaderOf(container, changed).ReadAsync(options, ct);
+
+    private ProcessLogReader ReaderOf(ContainerObservation container, Signal? changed)
     {
         var directory = _inspector.DirectoryOf(container.ContainerId);
-        return new ProcessLogReader(directory, HasEnded, _time).ReadAsync(options, ct);
+        return new ProcessLogReader(directory, HasEnded, _time) { Changed = changed };
 
         bool HasEnded() => _inspector.FindPlan(container.ContainerId) is not { } plan
             || _inspector.Observe(plan).State == ContainerState.Exited;
