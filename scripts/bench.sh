@@ -27,6 +27,8 @@
 # gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 # With SWARMNET_BENCH_BASELINE, the absolute path of another native binary, it runs beside that one instead.
 #
+# logs: the log archive beside Swarm mode and rsyslog. It runs only when named, and needs 10 GB of free disk space.
+#
 # micro: single components (API, Raft node, serializer). The results are text on stderr.
 #
 # scheduler: in memory, without daemons, but for raft_placements_per_s: three managers, two of them processes of their
@@ -57,6 +59,7 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
   [footprint]=FootprintBenchmark [growth]=GrowthBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
+  [logs]=LogsBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
@@ -71,7 +74,7 @@ fi
 [ $# = 0 ] || names=("$@")
 for name in "${names[@]}"; do
   [ "$name" = micro ] || [ -n "${fixtures[$name]:-}" ] ||
-    { echo "bench.sh: unknown benchmark '$name'; choose from: ${all[*]} creates" >&2; exit 2; }
+    { echo "bench.sh: unknown benchmark '$name'; choose from: ${all[*]} creates logs" >&2; exit 2; }
 done
 
 log=$(mktemp)
@@ -119,11 +122,12 @@ for name in "${names[@]}"; do
     overlay) scripts/testing/build-releases.sh >&2
       scripts/testing/need-packages.sh nftables iproute2 conntrack busybox-static iperf3 wireguard-go wireguard-tools ;;
     gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;
-    start | lifecycle | network | access | images | activation | compose | failover | footprint | move)
+    start | lifecycle | network | access | images | activation | compose | failover | footprint | move | logs)
       scripts/testing/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/testing/need-packages.sh docker.io
       [ "$name" != network ] || scripts/testing/need-packages.sh iperf3
       [ "$name" != failover ] || scripts/lab-cache patroni >/dev/null
+      [ "$name" != logs ] || scripts/testing/need-packages.sh rsyslog rsyslog-gnutls
       [ "$name" != move ] || scripts/testing/need-packages.sh rsync openssh-server
       # The lab would fall back to the machine's engine, whose results are not comparable.
       [ -n "${DOCKERD:-}" ] || scripts/lab-cache engine >/dev/null ;;
