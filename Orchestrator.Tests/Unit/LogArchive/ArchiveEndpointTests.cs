@@ -6,6 +6,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.LogArchive;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Logs;
+using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.LogArchive;
 using Orchestrator.Tests.Unit.Builders;
 using static Orchestrator.Tests.Unit.LogArchive.ArchiveHost;
@@ -210,6 +211,25 @@ public sealed class ArchiveEndpointTests
 
         async Task<IEnumerable<string>> PathsAsync(string query) => (await _host.GetAsync($"/swarmnet/v1/access-log?{query}")).Body
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => $"{JsonNode.Parse(line)!["Path"]}");
+    }
+
+    [Test]
+    public async Task The_only_complete_copy_is_not_demoted_while_it_is_being_copied([Values] bool isSelf, [Values] bool finishes)
+    {
+        var other = ApiHost.SampleNode("other", "other") with { Spec = new() { Role = NodeRole.Manager } };
+        await _host.ApplyAsync(Change.Create(other));
+        await _host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
+        var (store, clock) = (_archive.Store, new FakeTimeProvider());
+        (store.IsOnlyCopy, store.IsCopied, store.IsTransferring) = (isSelf, isSelf, true);
+
+        var demotion = ArchiveHandover.WaitAsync(_host.Context.Manager! with { Time = clock }, other, isSelf, default);
+        Assert.That(demotion.IsCompleted, Is.False);
+        if (finishes)
+            (store.IsOnlyCopy, store.IsCopied) = (false, true);
+        clock.Advance(TimeSpan.FromSeconds(8));
+
+        await demotion.WaitAsync(ApiHost.Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Assert.That((demotion.IsCompletedSuccessfully, demotion.IsFaulted), Is.EqualTo((finishes, !finishes)));
     }
 
     private static string Unix(DateTimeOffset time) => string.Create(

@@ -70,6 +70,8 @@ internal static class ArchiveEndpoint
         var held = await ClusterCall.ReadAsync<ArchiveInventory>(http, MaxInventoryBytes, ct);
         var missing = ArchiveCopy.Missing(await archive.ReadIndexAsync(ct), archive.Files, held);
         await ClusterCall.WriteAsync(http, missing, ct);
+        if (archive.IsOnlyCopy)
+            archive.IsOnlyCopy = archive.IsTransferring = missing.HasMore;
     }
 
     private static RejectedException Unavailable(string why) => new(StatusCodes.Status503ServiceUnavailable, why);

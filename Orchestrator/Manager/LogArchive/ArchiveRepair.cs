@@ -39,6 +39,8 @@ internal sealed partial class ArchiveRepair(
         var others = managers().Where(manager => manager.Length > 0).ToList();
         foreach (var former in _nextCopyAt.Keys.Except(others).ToList())
             _nextCopyAt.Remove(former);
+        if (others.Count == 0)
+            archive.IsOnlyCopy = true;
         var (hasMore, hasEnded) = (false, others.Count == 0);
         foreach (var manager in others.Where(manager => _nextCopyAt.GetValueOrDefault(manager) <= _clock.Now))
         {
@@ -55,6 +57,8 @@ internal sealed partial class ArchiveRepair(
                 _nextCopyAt[manager] = _clock.Now + RetryInterval;
             }
         }
+        if (!archive.IsOnlyCopy || others.Count == 0) // otherwise it describes the copy that this manager serves
+            archive.IsTransferring = hasMore;
         archive.IsCopied = !hasMore && (archive.IsCopied || hasEnded);
         return hasMore;
     }

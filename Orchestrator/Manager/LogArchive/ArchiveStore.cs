@@ -17,6 +17,8 @@ internal sealed partial class ArchiveStore(ArchiveDirectory files, string instan
     private volatile ArchiveLimits? _limits;
     private volatile string? _failure;
     private volatile bool _isCopied;
+    private volatile bool _isOnlyCopy;
+    private volatile bool _isTransferring;
     private ArchiveIndex _index = ArchiveIndex.Empty;
     private long _lastNumber;
     private long _written;
@@ -32,6 +34,12 @@ internal sealed partial class ArchiveStore(ArchiveDirectory files, string instan
 
     /// <summary>Since its start, this manager has copied what another one had, or has found itself alone.</summary>
     public bool IsCopied { get => _isCopied; set => _isCopied = value; }
+
+    /// <summary>This manager was alone, and no other one has completed a copy from it since.</summary>
+    public bool IsOnlyCopy { get => _isOnlyCopy; set => _isOnlyCopy = value; }
+
+    /// <summary>The last batch of a copy from or to this manager has left more to copy.</summary>
+    public bool IsTransferring { get => _isTransferring; set => _isTransferring = value; }
 
     /// <summary>Why the last write failed; null if it succeeded.</summary>
     public string? Failure => _failure;

@@ -64,6 +64,10 @@ internal sealed class NodeEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var target = new NodeVersion(http.RouteText("id"), http.ObjectVersion("node"));
         var spec = NodeMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
+        if (spec.Role == NodeRole.Worker && !http.Flag("force")
+            && Lookups.Node(manager.State, target.Name) is { Spec.Role: NodeRole.Manager } demoted)
+            await ArchiveHandover.WaitAsync(
+                manager, demoted, isSelf: demoted.Id == context.Node.Status.NodeId, http.RequestAborted);
         var before = manager.State;
         await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
         var id = Lookups.Node(before, target.Name).Id;
