@@ -91,7 +91,11 @@ internal sealed class LogsBenchmark
     {
         var service = ServiceSpecs.Service(name, 1, "busybox:local", "sh", "-c", $"{script}; trap 'exit 0' TERM; sleep 36000 & wait");
         service["Labels"] = new JsonObject { ["swarmnet.pull"] = "missing" };
-        service["TaskTemplate"]!["LogDriver"] = new JsonObject { ["Name"] = "json-file", ["Options"] = new JsonObject { ["max-size"] = "4g" } };
+        // The peers read the same files, so no rotation may take lines from them.
+        service["TaskTemplate"]!["LogDriver"] = new JsonObject
+        {
+            ["Name"] = "json-file", ["Options"] = new JsonObject { ["max-size"] = "4g", ["max-file"] = "2" },
+        };
         return service;
     }
 

@@ -127,6 +127,15 @@ public sealed class ArchiveEndpointTests
     }
 
     [Test]
+    public async Task The_log_of_a_namespace_has_its_running_and_its_removed_services()
+    {
+        await _archive.AddAsync(
+            Block(Source("old", "gonetask2"), 0, _night, "a"), Block(Source("db", "gonetask3", ns: "team"), 0, _night, "b"));
+        await RunAsync(archived: 0, "c");
+        Assert.That(await FramesAsync($"/swarmnet/v1/logs?stdout=1&{Since}"), Is.EqualTo(["1:a", "1:c"]));
+    }
+
+    [Test]
     public async Task The_lines_of_another_namespace_are_not_found()
     {
         await _archive.AddAsync(Block(Source("db", "gonetask2", ns: "team"), 0, _night, "a"));
@@ -199,8 +208,14 @@ public sealed class ArchiveEndpointTests
                 ScriptedNodes.SendAsync(stream, new AccessLogBatch { Entries = [.. own], IsCaughtUp = true })),
         };
         await _archive.AddAsync(Requests("node1", Request(0)), Requests(FakeNode.Id.Value, own[..2]));
-        Assert.That(await PathsAsync($"{Since}&service=shop"), Is.EqualTo(["/0", "/1", "/2", "/3"]));
-        Assert.That(await PathsAsync($"{Since}&tail=3"), Is.EqualTo(["/1", "/2", "/3"]));
+        var lost = $"requests of node  after {ArchiveView.Text(_night)} may be missing: it is no longer in the cluster";
+        Assert.That(await PathsAsync($"{Since}&service=shop"), Is.EqualTo([lost, "/0", "/1", "/2", "/3"]));
+        Assert.That(await PathsAsync($"{Since}&tail=3"), Is.EqualTo([lost, "/1", "/2", "/3"]));
+        Assert.That(await PathsAsync($"since={Unix(_night.AddSeconds(1))}&search=/2+200&tail=1"), Is.EqualTo(["/2"]));
+        foreach (var (stack, service) in new[] { ("store", "shop"), ("blog", "other") })
+            await _archive.AddAsync(Block(Source(service) with { Group = new() { Name = service, Stack = stack } }, 0, _night, "a"));
+        Assert.That(await PathsAsync($"{Since}&stack=store&tail=1"), Is.EqualTo([lost, "/3"]));
+        Assert.That(await PathsAsync($"{Since}&stack=blog"), Is.EqualTo([lost]));
 
         AccessLogEntry Request(int minute) =>
             new() { Time = _night.AddMinutes(minute), Path = $"/{minute}", Service = "shop", ServiceId = "shopid", Status = 200 };
@@ -210,7 +225,7 @@ public sealed class ArchiveEndpointTests
             [.. entries.Select(entry => (entry.Time, entry))]);
 
         async Task<IEnumerable<string>> PathsAsync(string query) => (await _host.GetAsync($"/swarmnet/v1/access-log?{query}")).Body
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => $"{JsonNode.Parse(line)!["Path"]}");
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).Select(line => $"{line["Path"]}{line["Warning"]}");
     }
 
     [Test]

@@ -122,6 +122,18 @@ public sealed class ArchiveStoreTests
     }
 
     [Test]
+    public async Task A_flood_does_not_displace_the_larger_history_of_a_steady_service()
+    {
+        _host.Store.Limits = ArchiveLimits.Default with { Bytes = 1 << 20 };
+        var random = new Random(1);
+        for (var hour = 0; hour < 80; hour++, _clock.Advance(TimeSpan.FromHours(1)))
+            await _host.AddAsync(Block(Web, hour, Now, random.GetHexString(16_000)));
+        Assert.That((await _host.Store.ReadIndexAsync(default)).LimitedBytes, Is.InRange(600_000, 900_000));
+        await FloodAsync(0, 200);
+        Assert.That((await _host.ViewAsync()).Displaced(null).Select(floor => floor.Group.Name), Is.EqualTo(["noisy"]));
+    }
+
+    [Test]
     public async Task On_a_low_disk_the_archive_keeps_its_size_and_on_a_full_one_it_accepts_nothing()
     {
         await FloodAsync(0, 600);

@@ -9,6 +9,9 @@ internal static class ArchiveRetention
     /// <summary>Room for the current lines of a young archive on a disk that others have filled.</summary>
     private const long MinBytes = 8L << 20;
 
+    /// <summary>A group's guaranteed share is at most this part of the archive.</summary>
+    private const int MinShares = 16;
+
     /// <summary>With less free space, the archive stops growing. It is twice the default at which a node takes no new
     /// tasks, so that the archive does not cause that.</summary>
     private static readonly FreeSpaceThreshold LowDisk = new(Percent: 10, Bytes: 2L << 30);
@@ -34,22 +37,29 @@ internal static class ArchiveRetention
         ? TimeSpan.FromDays(7)
         : TimeSpan.FromSeconds(Math.Clamp(limits.Retention.TotalSeconds / 14, 10, TimeSpan.SecondsPerDay));
 
-    /// <summary>The oldest segment of the largest group. A group therefore loses lines only while no other one occupies
-    /// more space, and a noisy service cannot displace a quieter one.</summary>
+    /// <summary>The oldest segment of the noisiest group.</summary>
     /// <returns>null if all limits are met</returns>
     public static ArchiveSegment? NextDisplaced(ArchiveIndex index, long limit) =>
-        (index.LimitedBytes > limit ? OldestOfLargest(index, index.Groups.Keys.Where(group => !group.IsAudit)) : null)
-        ?? OverLimit(index, ArchiveKind.AuditChanges, AuditChangesBytes)
-        ?? OverLimit(index, ArchiveKind.AuditFailures, AuditFailuresBytes);
+        (index.LimitedBytes > limit ? OldestOfNoisiest(index, group => !group.IsAudit, limit) : null)
+        ?? OldestOfNoisiest(index, group => group.Kind == ArchiveKind.AuditChanges, AuditChangesBytes)
+        ?? OldestOfNoisiest(index, group => group.Kind == ArchiveKind.AuditFailures, AuditFailuresBytes);
 
-    private static ArchiveSegment? OverLimit(ArchiveIndex index, ArchiveKind kind, long limit)
+    /// <summary>A group within its guaranteed share loses nothing. The others are ranked by their size times their
+    /// rate: a flood then displaces its own lines, not the longer history of a steady service, and groups of similar
+    /// rates keep similar shares.</summary>
+    private static ArchiveSegment? OldestOfNoisiest(ArchiveIndex index, Func<ArchiveGroup, bool> selects, long limit)
     {
-        var groups = index.Groups.Keys.Where(group => group.Kind == kind).ToList();
-        return groups.Sum(group => BytesOf(index, group)) > limit ? OldestOfLargest(index, groups) : null;
+        var sizes = index.Groups.Keys.Where(selects).ToDictionary(group => group, group => BytesOf(index, group));
+        if (sizes.Values.Sum() <= limit)
+            return null;
+        var share = limit / Math.Max(sizes.Count, MinShares);
+        var noisiest = sizes.Where(size => size.Value > share)
+            .MaxBy(size => (double)size.Value * size.Value / SecondsOf(index.SegmentsOf(size.Key)));
+        return index.SegmentsOf(noisiest.Key).MinBy(segment => segment.Newest);
     }
 
-    private static ArchiveSegment? OldestOfLargest(ArchiveIndex index, IEnumerable<ArchiveGroup> groups) =>
-        index.SegmentsOf(groups.MaxBy(group => BytesOf(index, group))!).MinBy(segment => segment.Newest);
+    private static double SecondsOf(IEnumerable<ArchiveSegment> segments) =>
+        Math.Max((segments.Max(one => one.Newest) - segments.Min(one => one.From)).TotalSeconds, 1);
 
     private static long BytesOf(ArchiveIndex index, ArchiveGroup group) =>
         index.SegmentsOf(group).Sum(segment => segment.DiskBytes);

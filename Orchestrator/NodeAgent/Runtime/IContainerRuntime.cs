@@ -70,7 +70,7 @@ public interface IContainerRuntime : IAsyncDisposable
     IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct);
 
     /// <summary>Like <see cref="LogsAsync"/>, for a reader that is always open. A runtime that polls may delay the
-    /// lines of a quiet log by a few seconds, until the signal is set.</summary>
+    /// lines of a quiet log by a few seconds. Set the signal when the container may have stopped.</summary>
     IAsyncEnumerable<LogLine> FollowLazilyAsync(
         ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct) =>
         LogsAsync(container, options, ct);
@@ -222,6 +222,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 {
     /// <summary>The container's name in the pod; empty for the task's main container.</summary>
     public string NameInPod { get; init; } = "";
+
+    /// <summary>Set only by an inspection on Docker Engine.</summary>
+    public Docker.JsonLogFiles? LogFiles { get; init; }
 
     public int Pid { get; init; }
 

@@ -99,13 +99,18 @@ internal static class DocumentedRoutes
         {
             Parameters = [ServiceId, ServiceVersion], Errors = [400, 404, 409],
         },
-        new("GET /swarmnet/v1/stacks/{id}/logs", "getStackLogs", "Stream the logs of all services of a stack")
+        Logs("GET /swarmnet/v1/stacks/{id}/logs", "getStackLogs", "a stack", [new("id", "Name of the stack.")]),
+        Logs("GET /swarmnet/v1/logs", "getNamespaceLogs", "the namespace", []),
+    ];
+
+    private static RouteRow Logs(string route, string name, string scope, RouteParameter[] path) =>
+        new(route, name, $"Stream the logs of all services of {scope}")
         {
             Description = "The response uses the framing of Docker's `GET /services/{id}/logs`. "
                 + "At least one of `stdout` and `stderr` must be true.",
             Parameters =
             [
-                new("id", "Name of the stack."),
+                .. path,
                 new("stdout", "Include standard output.", "boolean"),
                 new("stderr", "Include standard error.", "boolean"),
                 new("follow", "Keep the response open and send new lines.", "boolean"),
@@ -124,8 +129,7 @@ internal static class DocumentedRoutes
             ],
             Response = new("application/vnd.docker.multiplexed-stream"),
             Errors = [400, 404],
-        },
-    ];
+        };
 
     private static RouteRow[] Placement() =>
     [

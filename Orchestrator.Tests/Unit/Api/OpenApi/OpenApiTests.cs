@@ -101,6 +101,7 @@ public sealed class OpenApiTests
 
     [TestCase("GET /metrics", "", null)]
     [TestCase("GET /swarmnet/v1/stacks/{id}/logs", "?stdout=true", null)]
+    [TestCase("GET /swarmnet/v1/logs", "?stdout=true", null)]
     [TestCase("POST /configs/{id}/rollback", "?to=1", null)]
     [TestCase("POST /secrets/{id}/rollback", "", null)]
     [TestCase("DELETE /hooks/{id}", "", null)]

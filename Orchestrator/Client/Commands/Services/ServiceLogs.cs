@@ -65,7 +65,10 @@ internal static class ServiceLogs
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
             throw new CliException(
-                ExitCode.NotFound, $"there is no service or task \"{name}\"", notFound.Where, notFound.Fix);
+                ExitCode.NotFound, $"there is no service or task \"{name}\"", notFound.Where,
+                cli.Has("--since") || cli.Has("--until")
+                    ? notFound.Fix
+                    : $"{notFound.Fix} To read the log of a removed one, add --since.".TrimStart());
         }
     }
 }

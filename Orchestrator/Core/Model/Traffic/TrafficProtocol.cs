@@ -52,10 +52,27 @@ public sealed record AccessLogStreamRequest : StreamRequest
     /// <summary>Inclusive.</summary>
     [Key(6)] public DateTimeOffset? Until { get; init; }
 
+    /// <summary>Part of the method, URL, status, client, service, task or error, in any case; empty for all.</summary>
+    [Key(7)] public string Text { get; init; } = "";
+
+    /// <summary>The names of a stack's services; empty for all.</summary>
+    [Key(8)] public ImmutableArray<string> Services { get; init; } = [];
+
+    /// <summary>Has a condition that a node of 0.6 ignores, which would then take the tail from other entries.
+    /// </summary>
+    [IgnoreMember]
+    public bool NeedsFiltering => Until is not null || Text.Length > 0 || !Services.IsEmpty;
+
     public bool Matches(AccessLogEntry entry) =>
         entry.Namespace == Namespace && (ServiceId.Length == 0 || entry.ServiceId == ServiceId)
         && !(entry.Time < Since) && !(entry.Time > Until)
-        && (Statuses.IsEmpty || Statuses.Contains(entry.Status) || Statuses.Contains(entry.Status / 100));
+        && (Statuses.IsEmpty || Statuses.Contains(entry.Status) || Statuses.Contains(entry.Status / 100))
+        && (Services.IsEmpty || Services.Contains(entry.Service))
+        && (Text.Length == 0 || TextOf(entry).Contains(Text, StringComparison.OrdinalIgnoreCase));
+
+    private static string TextOf(AccessLogEntry entry) =>
+        $"{entry.Method} {entry.Host}{entry.Path} {entry.Status} {entry.Client} {entry.Service} {entry.Task} "
+        + entry.Error;
 }
 
 [MessagePackObject]

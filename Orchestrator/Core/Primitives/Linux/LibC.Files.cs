@@ -12,12 +12,13 @@ public static partial class LibC
     public const int O_RDONLY = 0, O_WRONLY = 1, O_RDWR = 2, O_CREAT = 0x40, O_EXCL = 0x80, O_NOCTTY = 0x100;
     public const int O_NONBLOCK = 0x800, O_NOATIME = 0x40000, O_CLOEXEC = 0x80000, O_PATH = 0x200000;
     public const int AT_FDCWD = -100, AT_SYMLINK_NOFOLLOW = 0x100, AT_REMOVEDIR = 0x200, AT_EMPTY_PATH = 0x1000;
-    public const int X_OK = 1;
+    public const int X_OK = 1, R_OK = 4;
     public const uint STATX_BASIC_STATS = 0x7ff, STATX_CTIME = 0x80, STATX_BTIME = 0x800;
     public const uint MS_RDONLY = 1, MS_NOSUID = 2, MS_NODEV = 4, MS_NOEXEC = 8, MS_REMOUNT = 0x20, MS_BIND = 0x1000;
     public const uint MS_MOVE = 0x2000, MS_REC = 0x4000, MS_UNBINDABLE = 0x20000, MS_PRIVATE = 0x40000;
     public const uint MS_SLAVE = 0x80000;
     public const int MNT_DETACH = 2, UMOUNT_NOFOLLOW = 8;
+    public const uint IN_MODIFY = 2, IN_MOVE_SELF = 0x800, IN_ONESHOT = 0x80000000;
 
     public static int O_DIRECTORY => IsArm ? 0x4000 : 0x10000;
 
@@ -122,6 +123,12 @@ public static partial class LibC
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int umount2(string target, int flags);
+
+    [LibraryImport("libc")]
+    public static partial int inotify_init1(int flags);
+
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int inotify_add_watch(SafeHandle instance, string path, uint mask);
 
     /// <summary>Has the parameters of <c>open_tree</c> and <c>move_mount</c>.</summary>
     [LibraryImport("libc", SetLastError = true)]

@@ -45,6 +45,7 @@ export function parsed(text) {
         time,
         task: names['task.id'] ?? '',
         container: names['container.name'] ?? '',
+        names,
         text: text.slice(time.length + (whose?.length ?? 0) + 2),
     };
 }

@@ -10,6 +10,7 @@ import { namespaceProblem, namespaceSwitch, refreshNamespaces } from './namespac
 import { nodeView, nodesView } from './nodes.js';
 import { pluginsView } from './plugins.js';
 import { followLinks, here, link } from './route.js';
+import { searchView } from './search.js';
 import { can, lacks, now, openSession, session, showsDeploy } from './server.js';
 import { serviceView } from './service.js';
 import { servicesView } from './services.js';
@@ -45,6 +46,7 @@ const Views = {
     secrets: secretsView,
     configs: configsView,
     events: eventsView,
+    logs: searchView,
     plugins: pluginsView,
     users: usersView,
     audit: auditView,
@@ -69,6 +71,7 @@ const Menu = [
     ['secrets', 'Secrets'],
     ['configs', 'Configs'],
     ['events', 'Events'],
+    ['logs', 'Logs'],
     ['plugins', 'Plugins'],
     ['users', 'Users'],
     ['audit', 'Audit log'],
@@ -83,6 +86,7 @@ const Permissions = {
     secrets: 'read secret',
     configs: 'read config',
     events: 'read event',
+    logs: 'read log',
     plugins: 'read plugin',
     users: 'read user',
     audit: 'read audit',

@@ -19,6 +19,7 @@ internal sealed class LogEndpoints(ApiContext context)
         MapLogs("/services/{id}/logs", ServiceAsync);
         MapLogs("/tasks/{id}/logs", TaskAsync);
         MapLogs("/swarmnet/v1/stacks/{id}/logs", StackAsync);
+        MapLogs("/swarmnet/v1/logs", NamespaceAsync);
 
         void MapLogs(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> handler) => routes.MapGet(
             path, http => context.WhileManagerAsync(http, (manager, ct) => handler(http, manager, ct)))
@@ -54,6 +55,11 @@ internal sealed class LogEndpoints(ApiContext context)
             throw ApiException.Missing($"nothing found in stack: {stack}");
         await ServicesAsync(http, manager, [.. services.Select(service => service.Id)], log, tty: false, ct);
     }
+
+    private static async Task NamespaceAsync(HttpContext http, ManagerContext manager, CancellationToken ct) =>
+        await ServicesAsync(
+            http, manager, [.. manager.State.Services.Values.Select(service => service.Id)],
+            await ReadingAsync(http, manager, _ => true, _ => true, ct), tty: false, ct);
 
     private static async Task TaskAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {

@@ -80,8 +80,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         try
         {
             foreach (var (node, feed) in feeds)
-                // A node that ignores the end time would take the tail from later entries.
-                feed.Start(archived.RestOf(node, request.Until is null ? request : request with { Tail = null }), ct);
+                feed.Start(archived.RestOf(node, request.NeedsFiltering ? request with { Tail = null } : request), ct);
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);

@@ -15,6 +15,7 @@ internal sealed class ArchivedRequests
     private readonly AccessLogStreamRequest _request;
     private readonly ArchiveQuery _query;
     private readonly Dictionary<string, DateTimeOffset> _cuts;
+    private readonly List<ArchiveBlock> _lastOfRemovedNodes;
 
     private ArchivedRequests(ArchiveView view, StateSnapshot state, AccessLogStreamRequest request)
     {
@@ -23,6 +24,12 @@ internal sealed class ArchivedRequests
         _cuts = view.Sources.Where(source => state.Node(new NodeId(source.Source.NodeId)) is { IsDown: false })
             .GroupBy(source => source.Source.NodeId)
             .ToDictionary(node => node.Key, node => node.Max(source => source.Last.To) - Skew);
+        _lastOfRemovedNodes =
+        [
+            .. view.Sources.Select(source => source.Last)
+                .Where(last => state.Node(new NodeId(last.Source.NodeId)) is null)
+                .GroupBy(last => last.Source.NodeId).Select(node => node.MaxBy(last => last.To)!),
+        ];
     }
 
     /// <summary>Without a period, only the nodes are read.</summary>
@@ -59,7 +66,10 @@ internal sealed class ArchivedRequests
             .Concat(_view.Displaced(_request.Since).Select(floor =>
                 $"the size limit of the log archive has dropped requests up to {ArchiveView.Text(floor.Time)}"))
             .Concat(_view.Sources.SelectMany(
-                source => _view.Holes(source, _query).Select(hole => Describe(source.Source, hole))));
+                source => _view.Holes(source, _query).Select(hole => Describe(source.Source, hole))))
+            .Concat(_lastOfRemovedNodes.Where(last => _query.Overlaps(last.To, last.To)).Select(last =>
+                $"requests of node {last.Source.Hostname} after {ArchiveView.Text(last.To)} may be missing: "
+                + "it is no longer in the cluster"));
         foreach (var warning in others)
             yield return warning;
     }

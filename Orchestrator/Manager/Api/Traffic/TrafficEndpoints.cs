@@ -2,10 +2,12 @@ using System.Globalization;
 using DotNext.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.LogArchive;
 
 namespace Orchestrator.Manager.Api.Traffic;
 
@@ -95,9 +97,24 @@ internal sealed class TrafficEndpoints(ApiContext context)
                 .. http.Argument("status").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ParseStatus)
                     .Distinct(),
             ],
+            Text = http.Argument("search"),
+            Services = await ServicesOfAsync(http.Argument("stack"), manager, http.RequestAborted),
             Tail = (int?)tail,
             Follow = http.Flag("follow"),
         };
+    }
+
+    /// <summary>The stack's services, with the removed ones whose output is archived.</summary>
+    private static async Task<ImmutableArray<string>> ServicesOfAsync(
+        string stack, ManagerContext manager, CancellationToken ct)
+    {
+        if (stack.Length == 0)
+            return [];
+        var archived = await ArchiveView.OpenAsync(
+            manager.Archive, group => group.Namespace == manager.Namespace && group.Stack == stack, ct);
+        var names = new StackObjects(manager.State, stack).Services.Select(service => service.Spec.Name)
+            .Union(archived.Groups.Select(group => group.Name)).ToImmutableArray();
+        return names.IsEmpty ? throw ApiException.Missing($"nothing found in stack: {stack}") : names;
     }
 
     private static Service ProxiedService(StateSnapshot state, string name)

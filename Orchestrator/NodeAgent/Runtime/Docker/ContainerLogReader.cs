@@ -6,15 +6,13 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Reads a container's log over a dedicated connection, which closes when the reader stops.</summary>
 internal sealed class ContainerLogReader(EngineClient client)
 {
-    private const int StreamKinds = (int)LogStream.System + 1;
-
     /// <summary>The messages that are tried before the whole log: see <see cref="ReadFromEndAsync"/>.</summary>
     private const int NearEndMessages = 1000;
 
     public async IAsyncEnumerable<LogLine> ReadAsync(
         ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {
-        var lines = Enumerable.Range(0, StreamKinds).Select(_ => new LineAssembler(container.TaskId)).ToArray();
+        var lines = LineAssembler.ForStreams(container.TaskId);
         var messages = options is { IsNearEnd: true, Since: not null, Tail: < 0, Stdout: true, Stderr: true }
             ? ReadFromEndAsync(container, options, ct)
             : ReadMessagesAsync(container, options, ct);

@@ -33,6 +33,7 @@ public sealed class DockerRuntime(
     private readonly NetworkConnector _networkConnector = new(client);
     private readonly EventWatcher _events = new(client, cluster, time, log);
     private readonly ContainerLogReader _logs = new(client);
+    private readonly FileChanges _fileChanges = new();
     private readonly ContainerCommands _commands = new(client, time);
     private readonly ContainerChecks _checks = new(client);
     private readonly TmpfsMountPoints _tmpfs = new(client, time, log);
@@ -259,6 +260,19 @@ public sealed class DockerRuntime(
             yield return line;
     }
 
+    /// <summary>A daemon that may not read the engine's folder uses its API.</summary>
+    public IAsyncEnumerable<LogLine> FollowLazilyAsync(
+        ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct)
+    {
+        if (container.LogFiles is not { } files || LibC.access(files.Path, LibC.R_OK) != 0)
+            return LogsAsync(container, options, ct);
+        var follower = new JsonLogFollower(files, _fileChanges, IsRunningAsync, time);
+        return LineAssembler.JoinAsync(container.TaskId, follower.ReadAsync(container, options.Since, changed, ct));
+
+        async Task<bool> IsRunningAsync(CancellationToken token) =>
+            await FindAsync(container.ContainerId, token) is { State.Running: true };
+    }
+
     public async Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
     {
         await RequireOwnedAsync(containerId, ct);
@@ -297,7 +311,7 @@ public sealed class DockerRuntime(
     public ValueTask DisposeAsync()
     {
         client.Dispose();
-        return ValueTask.CompletedTask;
+        return _fileChanges.DisposeAsync();
     }
 
     private async Task<Engine.SystemInfoResponse> ReadInfoAsync(CancellationToken ct)

@@ -10,6 +10,21 @@ internal sealed class LineAssembler(TaskId task)
     private readonly ArrayBufferWriter<byte> _partial = new();
     private EngineLogEntry _first;
 
+    /// <summary>One for each value of <see cref="LogStream"/>.</summary>
+    public static LineAssembler[] ForStreams(TaskId task) =>
+        [.. Enumerable.Range(0, (int)LogStream.System + 1).Select(_ => new LineAssembler(task))];
+
+    public static async IAsyncEnumerable<LogLine> JoinAsync(TaskId task, IAsyncEnumerable<List<EngineLogEntry>> batches)
+    {
+        var streams = ForStreams(task);
+        await foreach (var messages in batches)
+            foreach (var message in messages)
+                foreach (var line in streams[(int)message.Stream].Add(message))
+                    yield return line;
+        foreach (var line in streams.SelectMany(stream => stream.Finish()))
+            yield return line;
+    }
+
     public IEnumerable<LogLine> Add(EngineLogEntry message)
     {
         var text = message.Text;

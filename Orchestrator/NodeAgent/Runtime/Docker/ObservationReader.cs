@@ -43,6 +43,7 @@ internal static class ObservationReader
             NewMounts = NewMountLabel.Read(details),
             Hostname = details.Config?.Hostname ?? "",
             Tty = details.Config?.Tty ?? false,
+            LogFiles = JsonLogFiles.Of(details),
         };
     }
 

@@ -21,6 +21,8 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     {
         var task = new TaskId(directory.TaskId);
         await using var cursor = new LogCursor(directory);
+        if (Changed is not null && options.Since is null)
+            cursor.ExpectFirstFile();
         var count = options.Tail < 0 ? 0 : await CountAsync(cursor, options, ct);
         var lines = new LineFilter(options, skip: options.Tail < 0 ? 0 : count - options.Tail);
         var interval = PollInterval;
@@ -117,6 +119,9 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
 
     /// <summary>Whether files were deleted unread since the first read, or since the previous call.</summary>
     internal bool TakeGap() => Interlocked.Exchange(ref _hasGap, false);
+
+    /// <summary>Makes a rotation before the first read a gap too.</summary>
+    internal void ExpectFirstFile() => _hasStarted = true;
 
     /// <summary>Keeps the files open from now on. Call it before the first read.</summary>
     internal void Mark() => _isMarked = true;
