@@ -51,7 +51,7 @@ internal sealed class IncidentGuideTests : ManualTests
         await Eventually.Get("the task's removal", () => RunAsync("swarmnet service ps -q shop_web"), ids => !ids.Contains('\n'));
         Assert.That(await RunAsync("swarmnet service logs --raw shop_web"), Is.EqualTo("started on host2"));
 
-        Assert.That(await FollowAsync("Find what failed"), Does.Match(@"(?s)shop_web +/cgi-bin/checkout +1 +1 .*host3.*shop_web\.1.* 500 "));
+        Assert.That(await FollowAsync("Find what failed"), Does.Match(@"(?s)shop_web +1 +1 +0 +\S+ +/cgi-bin/checkout.*host3.*shop_web\.1.* 500 "));
         var error = await FollowAsync("Read the error");
         Assert.That(Regex.Count(error, @"shop_web\.1\S*@host3 .*Traceback: no column total"), Is.EqualTo(2), error);
         Assert.That(await FollowAsync("Find what changed"), Does.Match("(?s)node update .*state.new=down.*delete node +host3"));
@@ -65,7 +65,7 @@ internal sealed class IncidentGuideTests : ManualTests
     private Task<string> FollowAsync(string heading)
     {
         var now = TimeProvider.System.GetLocalNow();
-        return RunAsync(BlocksOf("../operate/incidents.md", heading)[0]
+        return RunAsync("exec 2>&1; " + BlocksOf("../operate/incidents.md", heading)[0]
             .Replace("2027-01-04 02:30", Text(now.AddMinutes(-30))).Replace("2027-01-04 03:30", Text(now)));
 
         static string Text(DateTimeOffset time) => time.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);

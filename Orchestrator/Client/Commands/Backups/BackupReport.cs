@@ -1,5 +1,4 @@
 using Orchestrator.Client.Rendering;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Client.Commands.Backups;

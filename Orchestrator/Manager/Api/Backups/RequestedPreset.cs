@@ -1,7 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.StoredData;
-using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
