@@ -7,6 +7,7 @@ import { Growth, badge, facts, table } from './controls.js';
 import { link } from './route.js';
 import { can, lacks, now, read } from './server.js';
 import { h } from './view.js';
+import { backUp, idOf, noteOf, restore } from './volumeacts.js';
 import { Interval, copyTable, lastBackup, lastRestore, nextBackup } from './volumes.js';
 import { ago, bytes, capital, fullMoment } from './words.js';
 
@@ -14,16 +15,12 @@ import { ago, bytes, capital, fullMoment } from './words.js';
  * @typedef {import('./volumes.js').Volume} Volume
  * @typedef {{Volume: string, Repository: {Location: string}, Consistency: string, Dump?: string, Members?: string,
  *     LastCheck?: {Time: string, Error?: string}}} Policy
- * @typedef {{ID: string, Time: string, Kind: string, Bytes?: number, OtherCluster?: string, Replaced?: boolean,
- *     BeforeRestore?: boolean, Together?: string[]}} Snapshot
+ * @typedef {import('./volumeacts.js').Snapshot} Snapshot
  * @typedef {{ID: string, Operation: string, Phase: string, UpdatedAt: string, Waiting?: string}} Run
  */
 
 /** @type {Record<string, string>} */
 const Methods = { stop: 'files, while the tasks are stopped', live: 'files, while the tasks run', command: 'dump' };
-
-/** @param {Snapshot} snapshot */
-const idOf = snapshot => snapshot.ID.slice(0, 8);
 
 /** @param {Run} run */
 const hasEnded = run => run.Phase === 'succeeded' || run.Phase === 'failed';
@@ -134,69 +131,4 @@ function lastCheck({ LastCheck: check }) {
         check.Error ? badge('failed', 'bad') : badge('intact', 'good'),
         check.Error && h('div', { class: 'soft' }, capital(check.Error)),
     ];
-}
-
-/** @param {Snapshot} snapshot */
-const noteOf = ({ BeforeRestore, Replaced, OtherCluster, Together }) =>
-    [
-        BeforeRestore && 'taken before a restore',
-        Replaced && 'the volume was replaced or emptied',
-        OtherCluster && 'taken by another cluster',
-        Together?.length && `saved with ${Together.join(', ')}`,
-    ]
-        .filter(Boolean)
-        .join('; ');
-
-/** @param {string} name */
-const backUp = name => ({
-    title: `Back up ${name}`,
-    permission: 'create volume-backup',
-    text: 'A policy that saves files consistently stops the tasks of the volume briefly.',
-    command: () => ['volume', 'backup', name],
-    verb: 'Back up',
-});
-
-const ForceField = {
-    name: 'force',
-    label: 'If data that the dump overwrites cannot be saved first',
-    options: [
-        ['', 'Stop the restore'],
-        ['force', 'Restore anyway'],
-    ],
-};
-
-/**
- * @param {Volume} volume
- * @param {string} target the name under which the snapshot is stored
- * @param {Snapshot} snapshot
- */
-function restore(volume, target, snapshot) {
-    const replaced = target === volume.Name ? [target, ...(snapshot.Together ?? [])] : [`all members of ${target}`];
-    const tasks = volume.Copies.flatMap(copy => copy.UsedBy ?? []);
-    const note = noteOf(snapshot);
-    return {
-        title: `Restore ${volume.Name}`,
-        permission: ['update volume-backup', 'update volume'],
-        details: () => [
-            h(
-                'p',
-                null,
-                `This replaces the contents of ${replaced.join(' and ')} with snapshot ${idOf(snapshot)} of `,
-                `${fullMoment(snapshot.Time)} (${ago(snapshot.Time)}). `,
-                h('b', null, 'Everything written since then is replaced.'),
-            ),
-            tasks.length > 0 && h('p', null, `The restore interrupts ${tasks.join(', ')}.`),
-            note && h('p', { class: 'warn' }, `About this snapshot: ${note}.`),
-        ],
-        danger: volume.Name,
-        fields: snapshot.Kind === 'dump' ? [ForceField] : [],
-        command: (/** @type {{force?: unknown}} */ { force }) => [
-            'volume',
-            'restore',
-            `--snapshot=${idOf(snapshot)}`,
-            ...(force ? ['--force'] : []),
-            target,
-        ],
-        verb: 'Restore',
-    };
 }
