@@ -66,7 +66,8 @@ internal sealed class LogsBenchmark
         using var receiver = await StartRsyslogAsync(cluster.Lab, 1,
             $"module(load=\"imtcp\" {tls}) input(type=\"imtcp\" port=\"6514\") action(type=\"omfile\" file=\"{received}\")");
         using var sender = await StartRsyslogAsync(cluster.Lab, 2,
-            $"module(load=\"imfile\") input(type=\"imfile\" file=\"{files}\" tag=\"task\") action(type=\"omfwd\" protocol=\"tcp\" "
+            $"module(load=\"imfile\") input(type=\"imfile\" file=\"{files.Trim()}\" tag=\"task\") action(type=\"omfwd\" protocol=\"tcp\" "
+            + "action.resumeRetryCount=\"-1\" action.resumeInterval=\"1\" "
             + $"target=\"{cluster.Lab.Address(1)}\" port=\"6514\" StreamDriver=\"gtls\" StreamDriverMode=\"1\" StreamDriverAuthMode=\"anon\")");
         await Eventually.True("a line forwarded by rsyslog", () => File.Exists(received));
         var peer = await MeasureLoadAsync(cluster, "peer", [sender.Id]);
@@ -78,14 +79,24 @@ internal sealed class LogsBenchmark
     [Test]
     public async Task An_idle_host()
     {
-        var (without, with) = (await MeasureIdleAsync("0"), await MeasureIdleAsync("14d"));
+        // At the same time, so that both share the machine's load and the pages of their programs.
+        var (arrivals, met) = (new int[2], new TaskCompletionSource[] { new(), new() });
+        var both = await Task.WhenAll(MeasureIdleAsync("0", MeetAsync), MeasureIdleAsync("14d", MeetAsync));
+        var (without, with) = (both[0], both[1]);
         if (without.Cpu > 0)
             Figures.Report("logs.idle_cpu_to_without", with.Cpu / without.Cpu, "ratio");
         Figures.Report("logs.idle_memory_to_without", with.Memory / without.Memory, "ratio");
+
+        Task MeetAsync(int point)
+        {
+            if (Interlocked.Increment(ref arrivals[point]) == 2)
+                met[point].SetResult();
+            return met[point].Task.WaitAsync(Patience);
+        }
     }
 
     private static string Generator(int lines) =>
-        $$"""awk 'BEGIN { for (n = 1; n <= {{lines}}; n++) printf "level=info msg=request id=%08x path=/api/orders/%d status=200 bytes=%d ms=%.2f\n", rand() * 2^31, n, rand() * 9999, rand() * 99 }'""";
+        $$"""awk 'BEGIN { for (n = 1; n <= {{lines}}; n++) printf "level=info msg=request id=%08x path=/api/orders/%d status=200 bytes=%d ms=%.2f\n", rand() * 2147483647, n, rand() * 9999, rand() * 99 }'""";
 
     private static JsonObject Script(string name, string script)
     {
@@ -103,7 +114,7 @@ internal sealed class LogsBenchmark
     {
         await api.CreateAsync(Script(name, $"{Generator(lines)}; echo needle"));
         var container = (await api.WaitRunningAsync(name, 1))[0].ContainerId;
-        await Eventually.Get("the last line", () => lab.DockerAsync(1, "logs", "--tail", "1", container), last => last == "needle", Patience, 1000);
+        await Eventually.Get("the last line", () => lab.DockerAsync(1, "logs", "--tail", "1", container), last => last.Trim() == "needle", Patience, 250);
     }
 
     /// <summary>Waits until the archive has not grown for longer than a line takes to arrive.</summary>
@@ -152,6 +163,7 @@ internal sealed class LogsBenchmark
             commits.Add(Stopwatch.GetElapsedTime(begin).TotalMilliseconds);
         }
         await load;
+        Assert.That(await cluster.Lab.DockerAsync(2, "exec", container, "sh", "-c", "wc -l </lines"), Is.EqualTo($"{LinesPerSecond}\n"));
         var cpu = 100 * (processes.Sum(ProcessUsage.CpuSeconds) - before) / Stopwatch.GetElapsedTime(start).TotalSeconds;
         return (cpu, Figures.Median(commits));
     }
@@ -164,7 +176,7 @@ internal sealed class LogsBenchmark
         return lab.StartInHost(host, Programs.Find("rsyslogd")!, "-n", "-f", $"{folder}/conf", "-i", $"{folder}/pid");
     }
 
-    private static async Task<(double Cpu, double Memory)> MeasureIdleAsync(string retention)
+    private static async Task<(double Cpu, double Memory)> MeasureIdleAsync(string retention, Func<int, Task> meetAsync)
     {
         await using var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts: 1);
         await cluster.MustAsync($"update --dispatcher-heartbeat 1s --log-retention {retention}");
@@ -174,10 +186,13 @@ internal sealed class LogsBenchmark
             await cluster.Api.WaitRunningAsync($"s{index}", 1);
         }
         int[] processes = [cluster.Manager.Pid, .. ProcessUsage.EngineOf(cluster.Lab, 1)];
+        await meetAsync(0);
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(IdleSeconds));
         await timer.WaitForNextTickAsync(); // the warm-up
         var before = processes.Sum(ProcessUsage.CpuSeconds);
         await timer.WaitForNextTickAsync();
-        return (processes.Sum(ProcessUsage.CpuSeconds) - before, processes.Sum(pid => ProcessUsage.Megabytes(pid, "Pss")));
+        var usage = (processes.Sum(ProcessUsage.CpuSeconds) - before, processes.Sum(pid => ProcessUsage.Megabytes(pid, "Pss")));
+        await meetAsync(1); // the end of one host would raise the other one's share of the pages
+        return usage;
     }
 }

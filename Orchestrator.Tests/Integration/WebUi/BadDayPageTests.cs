@@ -75,11 +75,11 @@ internal sealed class BadDayPageTests
         await PageBrowser.CheckWidthsAsync(deployer, "stack");
         await Button(deployer, "Roll back").ClickAsync();
         await Expect(deployer.GetByLabel("Preview")).ToContainTextAsync(
-            new Regex("returns to revision 1.*shop_web.*VERSION=<hidden>.*VERSION=<hidden>.*shop_migrate is skipped"));
+            new Regex("(?s)The target is revision 1.*shop_web.*VERSION=<hidden>.*VERSION=<hidden>.*shop_migrate.* skipped"));
         await PageBrowser.CheckWidthsAsync(deployer, "rollback");
         Assert.That(await SwarmnetAsync("stack", "history", "shop"), Does.Not.Contain("rollback"));
         Assert.That(await SwarmnetAsync("audit"), Does.Not.Contain("rollback service"));
-        await SubmitAsync(deployer, "Roll back", "swarmnet stack rollback --to=1 shop");
+        await SubmitAsync(deployer, "Roll back", "swarmnet stack rollback shop");
 
         await Expect(Revision(viewer, 3)).ToContainTextAsync(new Regex("deployed.*by deployer.*rollback to revision 1.*Open the shop"));
         await Expect(problems).ToHaveCountAsync(0);
@@ -144,8 +144,8 @@ internal sealed class BadDayPageTests
         await Button(deployer, "Rotate key").ClickAsync();
         await Expect(dialog.GetByLabel("Content")).ToHaveValueAsync(kind == "config" ? "sésame\none" : "");
         await dialog.GetByLabel("Or a file").SetInputFilesAsync(new FilePayload { Name = "new", MimeType = "text/plain", Buffer = "rotated"u8.ToArray() });
-        await Button(deployer, "Preview changes").ClickAsync();
-        await Expect(dialog).ToContainTextAsync(new Regex($"would be updated: uses-{kind}\\s+Nothing has been changed yet"));
+        await Expect(deployer.Preview()).ToContainTextAsync(
+            new Regex($"(?s){kind} key: version 2 would replace version 1.*uses-{kind}: 1 of 1 task would be replaced"));
         await PageBrowser.CheckWidthsAsync(deployer, $"rotate-{kind}");
         await SubmitAsync(deployer, "Rotate", $"swarmnet {kind} update key FILE");
         await AwaitInTaskAsync($"uses-{kind}", $"cat ${folder}/key", "rotated");

@@ -170,20 +170,21 @@ internal sealed class PageTests
               key: { file: ./key.txt }
             """);
         await Expect(page.GetByText("Missing file key.txt")).ToBeVisibleAsync();
-        var plan = page.GetByRole(AriaRole.Button, new() { Name = "Preview changes" });
-        await plan.ClickAsync();
-        await Expect(page.GetByLabel("Command output")).ToContainTextAsync("key.txt");
+        await page.Button("Preview and deploy").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("key.txt");
+        await Expect(page.Confirmation()).ToBeDisabledAsync();
+        await page.Keyboard.PressAsync("Escape");
         Assert.That((await _daemon.Api.ReadAsync("/services")).AsArray(), Is.Empty, "a file is missing");
 
         await page.Locator("input[type=file]").SetInputFilesAsync(new FilePayload
         {
             Name = "key.txt", MimeType = "text/plain", Buffer = "open sesame"u8.ToArray(),
         });
-        await plan.ClickAsync();
-        await Expect(page.GetByLabel("Command output")).ToContainTextAsync("+ service shop_worker");
+        await Expect(page.GetByText("Missing file")).ToHaveCountAsync(0);
+        await page.Button("Preview and deploy").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("+ service shop_worker");
         Assert.That((await _daemon.Api.ReadAsync("/services")).AsArray(), Is.Empty, "it only tells");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Deploy", Exact = true }).ClickAsync();
-        await Expect(page.GetByText("Deployed.")).ToBeVisibleAsync();
+        await page.ConfirmAsync();
         await Eventually.Get("what the task read in its secret",
             async () => (await _daemon.SwarmnetAsync("service", "logs", "--raw", "shop_worker")).Succeeded(),
             log => log == "open sesame");
@@ -198,7 +199,7 @@ internal sealed class PageTests
         await File.WriteAllBytesAsync(file, System.Text.Encoding.GetEncoding(encoding).GetBytes("services: {} # Café\n"));
 
         var page = await OpenAsync("deploy");
-        await DropAsync(page, file);
+        await page.DropAsync(file);
         await Expect(page.GetByText("compose.yml is not UTF-8 or UTF-16 text")).ToBeVisibleAsync();
         await Expect(page.GetByLabel("Compose file")).ToHaveValueAsync("");
     }
@@ -228,12 +229,12 @@ internal sealed class PageTests
         await File.WriteAllBytesAsync(Path.Combine(folder, "key.bin"), [0, 255, 254, 10]);
 
         var page = await OpenAsync("deploy");
-        await DropAsync(page, folder);
+        await page.DropAsync(folder);
         await Expect(page.GetByLabel("Stack name")).ToHaveValueAsync("shop");
         await Expect(page.GetByLabel("Compose file")).ToHaveValueAsync(new Regex("^services:"));
         await Expect(page.GetByRole(AriaRole.Button, new() { NameRegex = new Regex("^Remove the file ") })).ToHaveCountAsync(2);
-        await page.GetByRole(AriaRole.Button, new() { Name = "Deploy", Exact = true }).ClickAsync();
-        await Expect(page.GetByText("Deployed.")).ToBeVisibleAsync();
+        await page.Button("Preview and deploy").ClickAsync();
+        await page.ConfirmAsync();
         await Eventually.Get("what the task has of its files",
             async () => (await _daemon.SwarmnetAsync("service", "logs", "--raw", "shop_worker")).Succeeded(),
             log => log == "Zoë\n 00 ff fe 0a");
@@ -247,7 +248,7 @@ internal sealed class PageTests
         await File.WriteAllTextAsync(compose, "services: {}\nconfigs:\n  site: { file: ./conf/site.txt }\n  more: { file: more.txt }\n");
         await File.WriteAllTextAsync(site, "hello");
         var page = await OpenAsync("deploy");
-        await DropAsync(page, compose, site);
+        await page.DropAsync(compose, site);
         await Expect(page.GetByText("Missing file more.txt")).ToBeVisibleAsync();
         await Expect(page.GetByText("Missing file")).ToHaveCountAsync(1);
     }
@@ -322,7 +323,7 @@ internal sealed class PageTests
         (await _daemon.SwarmnetAsync("node", "update", "--label-add", $"note={Bad}", "host1")).Succeeded();
         var page = await OpenAsync("services/talk/settings");
         await Expect(page.GetByText($"note={Bad}")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Link, new() { Name = "Logs" }).ClickAsync();
+        await page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Link, new() { Name = "Logs" }).ClickAsync();
         await Expect(page.GetByText(Bad).First).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Link, new() { NameRegex = new Regex("^Nodes") }).ClickAsync();
         await Expect(page.GetByText($"note={Bad}")).ToBeVisibleAsync();
@@ -454,19 +455,6 @@ internal sealed class PageTests
         if (place.Length > 0)
             await page.GotoAsync(new Uri(new Uri(page.Url), place).AbsoluteUri);
         return page;
-    }
-
-    /// <summary>Simulates drag and drop from a file manager.</summary>
-    private static async Task DropAsync(IPage page, params string[] paths)
-    {
-        var field = (await page.GetByLabel("Compose file").BoundingBoxAsync())!;
-        var browser = await page.Context.NewCDPSessionAsync(page);
-        foreach (var type in (string[])["dragEnter", "dragOver", "drop"])
-            await browser.SendAsync("Input.dispatchDragEvent", new Dictionary<string, object>
-            {
-                ["type"] = type, ["x"] = field.X + 20, ["y"] = field.Y + 20,
-                ["data"] = new { items = Array.Empty<object>(), files = paths, dragOperationsMask = 1 },
-            });
     }
 
     /// <summary>Simulates a tab switch, because a headless browser treats every tab as visible.</summary>

@@ -24,6 +24,7 @@ public sealed class NamespaceScopeTests
         ["Deployments/Planning/StackStateEndpoints.cs"] = "scopes each namespace, after checking the caller's permissions in it",
         ["Doctor/DoctorEndpoints.cs"] = "needs a permission that only cluster-wide roles have",
         ["Doctor/ProblemView.cs"] = "filters each problem by its namespace",
+        ["DryRuns/DryRunRequests.cs"] = "copies the state, which the handler then scopes as usual",
         ["Events/EventEndpoints.cs"] = "reads only how far the state's events reach back",
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
         ["Webhooks/EventWebhookEndpoints.cs"] = "a test message finds its sink plugin; webhooks and plugins belong to no namespace",

@@ -31,7 +31,7 @@ public sealed class ExplainEndpointTests
         Assert.That(result["Next"]!["Best"]!.ToJsonString(), Is.EqualTo(
             $$$"""[{"NodeID":"{{{FakeNode.Id}}}","Name":"manager1","Fits":true,"Score":{"Failures":0,"UnmetWishes":0,"TasksOfService":0,"ReservedPercent":0,"Tasks":0}}]"""));
         Assert.That(result["Next"]!["Refusals"]!.ToJsonString(), Is.EqualTo(
-            """[{"Filter":"ready","Nodes":1,"Summary":"1 node not available for new tasks","Wakes":"a node becomes ready","Shown":[{"NodeID":"node2","Name":"worker2","Fits":false,"Filter":"ready","Detail":"the node\u0027s availability is drain","Remedy":"swarmnet node update --availability active worker2"}]}]"""));
+            """[{"Filter":"ready","Nodes":1,"Summary":"1 node not available for new tasks","Wakes":"a node becomes ready","Shown":[{"NodeID":"node2","Name":"worker2","Fits":false,"Filter":"ready","Detail":"the node\u0027s availability is drain","Remedy":"swarmnet node update --availability active worker2","RemedyArguments":["node","update","--availability","active","worker2"]}]}]"""));
 
         await host.AddTaskAsync(web, 1, TaskState.Pending);
         result = (await host.GetAsync($"/v1.50/swarmnet/v1/explain/services/{web.Id.Value[..5]}")).Json;

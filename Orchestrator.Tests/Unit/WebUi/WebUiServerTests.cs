@@ -199,8 +199,8 @@ public sealed class WebUiServerTests
         Assert.That((int)(await SendAsync(path, token: null, new HttpMethod(method))).StatusCode, Is.EqualTo(status));
 
     [TestCase("join-token manager")]
-    [TestCase("backup --passphrase-file /upload -")]
-    [TestCase("restore --passphrase-file /upload -")]
+    [TestCase("backup --passphrase-file upload -")]
+    [TestCase("restore --passphrase-file upload -")]
     [TestCase("ui")]
     [TestCase("rotate-key")]
     [TestCase("log-level debug")]
@@ -216,7 +216,7 @@ public sealed class WebUiServerTests
 
     [TestCase("secret create copy DIR/private", "is missing")]
     [TestCase("stack config -c DIR/private", "private does not exist")]
-    [TestCase("restore DIR/private", "no such file")]
+    [TestCase("restore DIR/private", "is missing")]
     [TestCase("backup --force DIR/private", "this command is not allowed to write files")]
     [TestCase("-H unix://DIR/api.sock join-token manager", "--host is not available")]
     [TestCase("cp DIR/private web:/tmp", "not allowed to use the host")]
@@ -258,7 +258,7 @@ public sealed class WebUiServerTests
                 image: app:${PATH:-unset}
                 volumes: [".{{HostPath("data")}}:/data"]
             """);
-        Assert.That(response.Body, Does.Contain("\"ExitCode\":0").And.Contain("no access to the host's files"));
+        Assert.That(response.Body, Does.Contain("\"ExitCode\":0").And.Contain("These paths become volumes"));
         Assert.That(_host.State.ServiceNamed("shop_web")!.Spec.Template.Container.Image, Is.EqualTo("app:unset"));
         Assert.That(HostPath("data"), Does.Not.Exist);
     }
@@ -353,7 +353,7 @@ public sealed class WebUiServerTests
 
     private string HostPath(string name) => Path.Combine(_directory.FullName, name);
 
-    /// <summary>Runs a command with a writable token and one uploaded file, <c>/upload</c>.</summary>
+    /// <summary>Runs a command with a writable token and one uploaded file, <c>upload</c>.</summary>
     private async Task<Answer> RunAsync(string line, string upload = "a long enough passphrase")
     {
         var request = new JsonObject

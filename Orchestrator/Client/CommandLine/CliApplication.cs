@@ -113,6 +113,10 @@ public static class CliApplication
                     ? await NamespacedLists.RunAsync(command, invocation, ct)
                     : await command.Run(invocation, ct);
             }
+            catch (DryRunException e)
+            {
+                return PlannedChange.Write(invocation, e.Plan);
+            }
             catch (CliException e)
             {
                 var hinted = await NameSearch.WithStackHintAsync(invocation, invocation.Arguments, e, ct);

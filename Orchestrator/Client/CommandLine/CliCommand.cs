@@ -60,6 +60,9 @@ internal sealed class CliCommand : Command
     /// <summary>With <see cref="StopsAtFirstArgument"/>: flags end at the second argument instead.</summary>
     public bool HasTargetBeforeCommand { get; init; }
 
+    /// <summary>The command has <see cref="PlannedChange.Option"/>.</summary>
+    public bool PlansFirstChange { get; init; }
+
     /// <summary>The command forwards signals, so Ctrl-C and SIGTERM do not cancel it.</summary>
     public bool ForwardsSignals { get; init; }
 

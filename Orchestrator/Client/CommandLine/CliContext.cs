@@ -33,6 +33,18 @@ public sealed record CliContext
     /// <summary>The only daemon that the command may reach; null lets <c>--host</c> choose one.</summary>
     public ApiAddress? FixedAddress { get; init; }
 
+    /// <summary>The files are an <see cref="UploadedProject"/>, so no node has them.</summary>
+    internal bool HasUploadedProject { get; init; }
+
+    /// <summary>The command prints what its first change would do, and ends.</summary>
+    public bool IsDryRun { get; init; }
+
+    /// <summary>Receives the identity of a stack's plan in a dry run.</summary>
+    public Action<string?> OnPlanned { get; init; } = _ => { };
+
+    /// <summary>The identity that a stack's plan must have; null accepts any.</summary>
+    public string? ExpectedPlan { get; init; }
+
     /// <summary>False inside the daemon, because the time and memory of a template have no bound.</summary>
     internal bool AllowsTemplates { get; init; } = true;
 
@@ -42,7 +54,7 @@ public sealed record CliContext
     /// <summary>The user who runs the command, also through sudo; null if unknown.</summary>
     internal Func<string?> LoginName { get; init; } = () => null;
 
-    internal Func<string, Stream> OpenFile { get; private init; } = path =>
+    internal Func<string, Stream> OpenFile { get; init; } = path =>
         throw new FileNotFoundException($"no such file: {path}");
 
     /// <summary>Takes the path, and whether an existing file may be replaced.</summary>
@@ -73,7 +85,7 @@ public sealed record CliContext
     internal Func<string, bool> PathExists { get; init; } = _ => false;
 
     /// <summary>Like stat. Takes the path, and whether to follow a link. Returns null for a missing path.</summary>
-    internal Func<string, bool, FileStat?> Stat { get; private init; } = (_, _) => null;
+    internal Func<string, bool, FileStat?> Stat { get; init; } = (_, _) => null;
 
     internal Func<string, string?> ReadLink { get; private init; } = _ => null;
 

@@ -27,7 +27,13 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     /// <summary>Selected lazily, so that a damaged context does not block the commands that repair it.</summary>
     public ApiAddress Address => _address ??= new AddressSelection(globals, context) { HostChoice = HostChoice }
-        .Select() with { Gate = WriteGate.For(command, this) };
+        .Select() with { Gate = WriteGate.For(command, this), IsDryRun = IsDryRun };
+
+    /// <summary>No request of the command can change anything.</summary>
+    public bool IsDryRun => context.IsDryRun || (command.PlansFirstChange && IsOn(PlannedChange.FlagName));
+
+    /// <summary>The command runs on the daemon's host, and sees its files.</summary>
+    public bool IsOnNode => Address.SocketPath is not null && !context.HasUploadedProject;
 
     public bool ActsOnOneHost =>
         command.ActsOnOneHost || (command.Path.Split(' ')[0] == "node" && Arguments.Contains("self"));

@@ -7,7 +7,7 @@ internal static class BindFolders
 {
     /// <summary>The sources in the project that no deployed service mounts, if this host runs tasks.</summary>
     public static List<string> Missing(Invocation cli, StackPlan plan, ProjectStateDto? project) =>
-        cli.Address.SocketPath is null || project is not { Drained: false } ? [] :
+        !cli.IsOnNode || project is not { Drained: false } ? [] :
         [
             .. plan.LocalFolders.Where(folder => Mounts(plan.Services.Select(service => service.Spec), folder)
                 && !Mounts(project.Services.Select(service => service.Spec), folder)

@@ -26,7 +26,7 @@ internal static class CheckoutSources
             var oldSource = new Checkout(old.Name, old.Source).SourceOf(name);
             if (oldSource == StackPaths.Normalize(newSource))
                 continue;
-            if (MayUseNewSource(cli, copies, plan.Folder, old, name, newSource) && !await LeavesDataBehindAsync())
+            if (MayUseNewSource(cli, copies, old, name, newSource) && !await LeavesDataBehindAsync())
             {
                 if (old.Writable && old.Name == name)
                     warnings.Add($"{name} is now {newSource}. The data in {oldSource} is not copied.");
@@ -66,12 +66,12 @@ internal static class CheckoutSources
     /// <summary>Whether this host's checkout can replace the old one. After <c>mv /srv/shop /opt/shop</c> the old
     /// source is gone, and after <c>cp</c> the new checkout has files.</summary>
     private static bool MayUseNewSource(
-        Invocation cli, FolderCopies copies, string folder, BoundPathDto old, string name, string newSource)
+        Invocation cli, FolderCopies copies, BoundPathDto old, string name, string newSource)
     {
         // This host can judge only paths on its own node. A path that is bound to no node may be on this one.
         var isOnManager = old.Local;
         var isOnOtherNode = !isOnManager && old.Node.Length > 0;
-        if (isOnOtherNode || !StackPaths.IsOnDaemonHost(cli, folder))
+        if (isOnOtherNode || !cli.IsOnNode)
             return false;
         if (isOnManager && !cli.Context.PathExists(old.Source))
             return true;

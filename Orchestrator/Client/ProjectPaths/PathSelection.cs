@@ -78,10 +78,9 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
     private bool BindsAllNewPaths()
     {
         if (!cli.Context.PathExists(plan.Folder))
-            return true; // the web UI has no local files to upload
+            return true; // there are no local files to upload
         // A client on a node has its files there already. But once a stack has converted paths, it converts new ones.
-        var isCliOnNode = cli.Address.SocketPath is not null;
-        return isCliOnNode && mayBind && !deployed.HasUploadsOrVolumes;
+        return cli.IsOnNode && mayBind && !deployed.HasUploadsOrVolumes;
     }
 
     /// <summary>Whether a removed service of the same name had writable bind mounts, and so may have left data at this

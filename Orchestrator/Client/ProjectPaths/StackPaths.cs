@@ -26,7 +26,20 @@ internal static class StackPaths
         plan = await ConvertToUploadsAsync(cli, resolved, project, deployed, deployedBinds, ct);
         VolumeKey.RequireApplied(plan);
         var final = await CheckoutSources.KeepOldSourcesAsync(cli, plan, deployed, deployedBinds, ct);
+        if (cli.Context.HasUploadedProject)
+            RequireNoNewBind(final, project);
         return final with { PathTable = PathTableUpdate.After(resolved, plan.ProjectPaths.Keys, final, deployed) };
+    }
+
+    /// <summary>A browser's folder has no location, so such a path would be an arbitrary one of the node.</summary>
+    private static void RequireNoNewBind(StackPlan plan, ProjectStateDto project)
+    {
+        var mounted = project.Services.SelectMany(service => service.Spec.Mounts()).SelectMany(mount =>
+            (mount.VolumeOptions?.DriverConfig?.Options?.Values ?? []).Append(mount.Source));
+        if (plan.ProjectPaths.Keys.Except(mounted).FirstOrDefault() is { } source)
+            throw CliException.Usage(
+                $"{plan.ProjectPaths[source!]} must be a path on the nodes, but this project is not on a node", null,
+                "Write the absolute path, or use a named volume.");
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
@@ -55,14 +68,10 @@ internal static class StackPaths
         var paths = plan.ProjectPaths.RemoveRange(plan.ProjectPaths.Keys.Where(cli.Context.IsOnSharedFileSystem));
         return paths.IsEmpty ? null : new()
         {
-            Paths = paths, Local = IsOnDaemonHost(cli, plan.Folder),
+            Paths = paths, Local = cli.IsOnNode,
             Hostname = cli.Context.SshDestination().Split('@')[^1],
         };
     }
-
-    /// <summary>Whether the CLI runs on the daemon's host. The web UI uses the socket too, but sees no files.</summary>
-    public static bool IsOnDaemonHost(Invocation cli, string folder) =>
-        cli.Address.SocketPath is not null && cli.Context.PathExists(folder);
 
     public static string Normalize(string source) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(source, "/"));
 }

@@ -22,6 +22,9 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
     /// <summary>The namespace of every request; null leaves the choice to the daemon.</summary>
     public string? Namespace { get; init; }
 
+    /// <summary>Each request that may change something is sent as a dry run.</summary>
+    internal bool IsDryRun { get; init; }
+
     internal SshAddress? Ssh { get; private init; }
 
     /// <summary>The host that ssh reaches now, which differs from <see cref="Ssh"/> after a failover.</summary>

@@ -150,6 +150,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     private async Task<HttpRequestMessage> WriteRequestAsync(
         HttpMethod method, string path, HttpContent? content, CancellationToken ct)
     {
+        if (address.IsDryRun)
+            return new(method, Url(DryRunDto.Prefix + path)) { Content = content };
         if (!WriteGate.IsExempt(path))
             await RequireWritableAsync(ct);
         return new(method, Url(path)) { Content = content };
@@ -180,13 +182,17 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         if (response.Headers.TryGetValues(WarningHeader.Name, out var lines))
             foreach (var warning in WarningHeader.Decode(lines))
                 OnWarning?.Invoke(warning);
+        if (response.Headers.Contains(DryRunDto.Header))
+            throw new DryRunException(Read(ReadBody(response, ct), DeploymentJson.Wire.DryRunDto));
         return response.IsSuccessStatusCode ? ReadBody(response, ct) : throw ErrorOf(response, ct);
     }
 
     private CliException ErrorOf(HttpResponseMessage response, CancellationToken ct)
     {
         var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}", address.Target);
-        return address.Gate?.Explain(error) ?? error;
+        return address.IsDryRun && DockerMessages.IsUnknownRoute(error)
+            ? UpgradeErrors.PreviousCluster("has no dry run for this command")
+            : address.Gate?.Explain(error) ?? error;
     }
 
     private HttpResponseMessage Observed(HttpResponseMessage response)

@@ -222,6 +222,7 @@ public sealed record ComposeDifferenceDto
 [JsonSerializable(typeof(DeploymentDto))]
 [JsonSerializable(typeof(DesiredStackDto))]
 [JsonSerializable(typeof(StackPlanDto))]
+[JsonSerializable(typeof(DryRunDto))]
 [JsonSerializable(typeof(ProjectStateDto))]
 [JsonSerializable(typeof(ManifestStateDto))]
 [JsonSerializable(typeof(DeploymentPlanDto))]

@@ -114,6 +114,9 @@ public sealed record NodeVerdictDto
     public string? Detail { get; set; }
 
     public string? Remedy { get; set; }
+
+    /// <summary>The arguments of <c>swarmnet</c>; absent unless the remedy is a command.</summary>
+    public IReadOnlyList<string>? RemedyArguments { get; set; }
 }
 
 /// <summary>The criteria by which nodes are ranked, the most significant first.</summary>

@@ -42,6 +42,10 @@ public sealed record ServiceDto
     /// <summary>The desired task revision, to compare with <see cref="TaskRowDto.Revision"/>.
     /// Only in the cluster watch stream.</summary>
     public ulong? TemplateRevision { get; set; }
+
+    /// <summary>Why the caller may neither change the service nor enter its tasks, despite a role that allows this for
+    /// others. Only in the cluster watch stream.</summary>
+    public string? Denied { get; set; }
 }
 
 /// <summary>A default that applies to a service, but that Swarm mode does not have.</summary>

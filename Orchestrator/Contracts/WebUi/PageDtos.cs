@@ -40,7 +40,7 @@ public sealed record PageSessionDto
 
     public string Namespace { get; set; } = "";
 
-    /// <summary>Absent for a token of <c>swarmnet ui</c>, as are the permissions.</summary>
+    /// <summary>Absent for a token of <c>swarmnet ui</c>.</summary>
     public string? User { get; set; }
 
     public IReadOnlyList<string>? Permissions { get; set; }
@@ -57,6 +57,12 @@ public sealed record CommandRequestDto
 
     /// <summary>The files in the command's working directory: content by relative path.</summary>
     public IReadOnlyDictionary<string, byte[]>? Files { get; set; }
+
+    /// <summary>The command prints what it would change, and changes nothing.</summary>
+    public bool DryRun { get; set; }
+
+    /// <summary>From a dry run. The command runs only if another dry run has the same result.</summary>
+    public string? Plan { get; set; }
 }
 
 /// <summary>A chunk of a command's stdout or stderr. Only the last message has the exit code.</summary>
@@ -67,6 +73,9 @@ public sealed record CommandOutputDto
     public string? Error { get; set; }
 
     public int? ExitCode { get; set; }
+
+    /// <summary>With the exit code of a dry run that has succeeded: identifies its result.</summary>
+    public string? Plan { get; set; }
 }
 
 /// <summary>A snapshot of the cluster, or the changes since the previous message.</summary>

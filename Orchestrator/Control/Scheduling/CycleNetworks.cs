@@ -11,6 +11,8 @@ internal sealed class CycleNetworks(StateSnapshot state, TaskAddresses addresses
     private readonly GatewayPlacement _gateway = GatewayPorts.PlacementOf(state);
     private ImmutableArray<Node>? _unencrypted;
 
+    public StateSnapshot State => state;
+
     public ImmutableArray<Node> UnencryptedNodes => _unencrypted ??= NoEncryption.Of(state);
 
     public SwarmNetwork? FirstFull(ImmutableArray<SwarmNetwork> networks)

@@ -27,20 +27,20 @@ public sealed class AccessRole(params IEnumerable<Permission>[] grants)
         "node", "overview", "route", "secret", "service", "task", "usage", "volume", "volume-backup",
         "web-ui-session", "web-ui-token"));
 
-    /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals. The
-    /// preview of a rollback needs the permission for the rollback.</summary>
+    /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals.</summary>
     public static AccessRole WebUiEditor { get; } =
-        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"), Grant(Verb.Rollback, "service"), HostAccess);
+        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"), HostAccess);
 
-    /// <summary>A command that runs for a writable web UI token.</summary>
+    /// <summary>A command that runs for a writable web UI token. It may write every kind of object of a stack.
+    /// </summary>
     public static AccessRole WebUiCommand { get; } = new(
         WebUiViewer._grants,
-        Grant(Verb.Read, "api", "image"),
-        Grant(Verb.Create, "config", "exec", "network", "secret", "service", "volume-backup"),
-        Grant(Verb.Update, "config", "node", "secret", "service", "volume", "volume-backup"),
-        Grant(Verb.Delete, "config", "network", "node", "secret", "service"),
+        Grant(Verb.Read, "api", "image", "service-name"),
+        Grant(Verb.Create, "config", "exec", "network", "secret", "service", "service-name", "volume-backup"),
+        Grant(Verb.Update, "config", "node", "secret", "service", "service-name", "volume", "volume-backup"),
+        Grant(Verb.Delete, "config", "network", "node", "secret", "service", "service-name", "volume-backup"),
         Grant(Verb.Plan, "service"),
-        Grant(Verb.Rollback, "service"),
+        Grant(Verb.Rollback, "config", "secret", "service"),
         Grant(Verb.Update, "node-role"),
         HostAccess);
 

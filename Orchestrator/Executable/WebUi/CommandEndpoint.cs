@@ -21,9 +21,6 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
 {
     public const string Kind = "command";
 
-    /// <summary>The virtual working directory, which holds the uploaded files.</summary>
-    private const string Folder = "/";
-
     /// <summary>Older output is dropped beyond this: a command does not wait for a slow client.</summary>
     private const int MaxBufferedChunks = 10_000;
 
@@ -59,17 +56,18 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         var request = await RequestBody.ReadAsync(http, WireJson.Default.CommandRequestDto);
         if (request.Arguments.Any(argument => argument is null))
             throw ApiException.Bad("Arguments: each argument must be a string");
-        var output = Channel.CreateBounded<CommandOutputDto>(
-            new BoundedChannelOptions(MaxBufferedChunks) { FullMode = BoundedChannelFullMode.DropOldest });
         var connection = new CommandConnection(
             socketPath, WebUiAuthenticator.BearerToken(http), AuditRecorder.ClientOf(http));
-        var ns = NamespacePrefix.Selected(http);
-        var context = ContextOf(connection, FilesOf(request), output.Writer) with
-        {
-            Variable = name => name == GlobalOptions.NamespaceVariable ? ns : null,
-        };
+        var command = new WebUiCommandRun(
+            [.. request.Arguments], new UploadedProject(FilesOf(request)), connection.Address,
+            NamespacePrefix.Selected(http), time);
+        if (request.Plan is { } shown && await command.PlanAsync(_ => { }, http.RequestAborted) is var now
+            && now.Plan != shown)
+            throw ApiException.Conflict("the plan has changed since its preview", ErrorCodes.DeploymentOutdated);
+        var output = Channel.CreateBounded<CommandOutputDto>(
+            new BoundedChannelOptions(MaxBufferedChunks) { FullMode = BoundedChannelFullMode.DropOldest });
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
-        var command = ExecuteAsync([.. request.Arguments], context, output.Writer, stop.Token);
+        var running = output.Writer.CompleteAfterAsync(ExecuteAsync());
         try
         {
             // A denial before the first output becomes the response's status. A later one is the command's error.
@@ -88,24 +86,13 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         finally
         {
             await stop.CancelAsync();
-            await command;
+            await running;
         }
-    }
 
-    private static async Task ExecuteAsync(
-        string[] arguments, CliContext context, ChannelWriter<CommandOutputDto> output, CancellationToken ct)
-    {
-        try
-        {
-            var code = await CliApplication.RunAsync(arguments, [], context, ct);
-            await context.Out.FlushAsync(CancellationToken.None);
-            await context.Error.FlushAsync(CancellationToken.None);
-            output.TryWrite(new CommandOutputDto { ExitCode = code });
-        }
-        finally
-        {
-            output.Complete();
-        }
+        async Task ExecuteAsync() =>
+            Write(await (request.DryRun ? command.PlanAsync(Write, stop.Token) : command.RunAsync(Write, stop.Token)));
+
+        void Write(CommandOutputDto chunk) => output.Writer.TryWrite(chunk);
     }
 
     /// <summary>Content by full path.</summary>
@@ -114,23 +101,8 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         var files = new Dictionary<string, byte[]>(StringComparer.Ordinal);
         foreach (var (path, content) in request.Files ?? new Dictionary<string, byte[]>())
             if (content is null || path.Contains('\0', StringComparison.Ordinal)
-                || !files.TryAdd(Path.GetFullPath(path, Folder), content))
+                || !files.TryAdd(UploadedProject.FullPath(path), content))
                 throw ApiException.Bad($"Files: '{path}' is not a valid path, has no content or is given twice");
         return files;
     }
-
-    /// <summary>The defaults of <see cref="CliContext"/> deny the host's files, environment and programs.</summary>
-    private CliContext ContextOf(
-        CommandConnection connection, Dictionary<string, byte[]> files, ChannelWriter<CommandOutputDto> output) => new()
-    {
-        Out = new LineBufferedWriter(text => output.TryWrite(new CommandOutputDto { Out = text })),
-        Error = new LineBufferedWriter(text => output.TryWrite(new CommandOutputDto { Error = text })),
-        Folder = Folder,
-        AllowsTemplates = false,
-        FixedAddress = connection.Address,
-        ReadFile = path => files.TryGetValue(Path.GetFullPath(path, Folder), out var content)
-            ? content
-            : throw new FileNotFoundException($"{path.TrimStart('/')} is missing: add it to the files"),
-        Clock = time,
-    };
 }

@@ -38,6 +38,8 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
             var token = http.Features.GetRequiredFeature<WebUiToken>();
             StaticFileCookie.Set(http, token, basePath);
             (session.LooksOnly, session.ExpiresAt) = (token.IsReadOnly, token.ExpiresAt);
+            var role = token.IsReadOnly ? AccessRole.WebUiViewer : AccessRole.WebUiCommand;
+            session.Permissions = session.ClusterPermissions = [.. role.Permissions.Select(p => p.ToString())];
         }
         return Respond.JsonAsync(http, session, WireJson.Default.PageSessionDto);
     }

@@ -14,6 +14,7 @@ using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Deployments.Planning;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Events;
 using Orchestrator.Manager.Api.Gateway;
@@ -54,11 +55,13 @@ public static class ApiApplication
         app.Use(next => new AuditRecorder(next, context).InvokeAsync);
         app.Use(InspectSocket.ReportRefusalsAsync);
         app.Use(NamespacePrefix.RemoveAsync);
+        app.Use(DryRunRequests.RemovePrefixAsync);
         UseRequestMiddleware(app, context); // before routing: it removes the API version from the path
         app.UseAccessControl();
         app.Use(next => new CredentialMonitor(next, context).InvokeAsync);
         app.Use(ReadOnlySocket.FilterAsync);
         UseReadBarrier(app, context);
+        app.Use((http, next) => DryRunRequests.InvokeAsync(http, next, context));
         MapRoutes(app, context, time);
     }
 

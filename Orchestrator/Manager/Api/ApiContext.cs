@@ -6,6 +6,7 @@ using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Metrics;
 using Orchestrator.Manager.Api.Traffic;
@@ -96,7 +97,7 @@ public sealed class ApiContext : IDisposable
     /// <exception cref="ApiException">the request's namespace does not exist</exception>
     internal ManagerContext? ManagerFor(HttpContext http)
     {
-        if (Manager?.For(http) is not { } manager)
+        if ((DryRunRequests.ManagerOf(http) ?? Manager)?.For(http) is not { } manager)
             return null;
         manager.RequireNamespace();
         if (http.Features.Get<AdoptedView>() is { } view)

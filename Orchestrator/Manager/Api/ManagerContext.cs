@@ -66,6 +66,9 @@ public sealed record ManagerContext(
     /// <summary>The store is a private copy, and nothing outside of it may change.</summary>
     internal bool IsDryRun { get; init; }
 
+    /// <summary>The dry run is that of a single request, and no deployment adds the runs of one-shots to it.</summary>
+    internal bool IsWholeRequest { get; init; }
+
     /// <summary>The dry run stages a real deployment. Its writes are later committed as one transaction.</summary>
     internal bool IsSubmission { get; init; }
 
@@ -118,6 +121,8 @@ public sealed record ManagerContext(
     {
         if (condition(Store.Current))
             return true;
+        if (IsWholeRequest)
+            return false; // nothing else changes its copy of the state
         using var deadline = new Deadline(limit, Time, ct);
         try
         {

@@ -81,7 +81,7 @@ internal static class CredentialCommands
         if (path == "-" && cli.Context.OutIsTerminal)
             throw CliException.Usage("a context file is binary: redirect the output, or name a file");
         // Create the file before the request, because the server returns the credential only once.
-        using var file = path is null or "-" ? null : cli.Context.CreateFile(path, cli.IsOn("--force"));
+        using var file = path is null or "-" || cli.IsDryRun ? null : cli.Context.CreateFile(path, cli.IsOn("--force"));
         var issued = await issue(request);
         cli.Error.WriteLine($"Issued {request.Kind} {issued.Id} to {issued.User} ({string.Join(", ", issued.Roles)}), "
             + $"valid until {issued.ExpiresAt:yyyy-MM-dd HH:mm} UTC.");

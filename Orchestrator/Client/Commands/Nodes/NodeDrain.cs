@@ -20,14 +20,16 @@ internal static class NodeDrain
                 cli, node, node.Spec with { Availability = Availability }, deadline, !cli.IsOn("--detach"), ct);
         })
     {
-        Examples = ["swarmnet node drain node2", "swarmnet node drain --move-volumes node2"],
+        Examples = ["swarmnet node drain --dry-run node2", "swarmnet node drain --move-volumes node2"],
         NameArgument = NodeClient.Kind,
+        PlansFirstChange = true,
         Flags =
         [
             Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
             Flag.Text("--deadline", "Stop remaining tasks after this time, even beyond --max-unavailable (default 1m, "
                 + "which spares tasks with volumes and a budget, and jobs that may not be restarted)", "duration"),
             Flag.Switch("--detach", "Do not wait for the tasks to leave", "-d"),
+            PlannedChange.Option,
         ],
     };
 
@@ -51,11 +53,13 @@ internal static class NodeDrain
             : await NodeVolumes.DrainWarningsAsync(cli, node.Id, ct);
         var pathWarnings = await cli.Api.PathWarningsAsync(node.Id, ct);
         var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(cli, node.Id, ct);
+        if (warnings.Length > 0 && !movesVolumes)
+            warnings += $"To take the volumes along, add {MoveVolumes}.\n";
+        warnings += pathWarnings + deadlineWarnings;
+        if (cli.IsDryRun)
+            cli.Error.Write(warnings); // the next call ends the command
         cli.Warn(await cli.Api.UpdateNodeAsync(node, spec, force: false, ct));
         cli.Error.Write(warnings);
-        if (warnings.Length > 0 && !movesVolumes)
-            cli.Error.WriteLine($"To take the volumes along, add {MoveVolumes}.");
-        cli.Error.Write(pathWarnings + deadlineWarnings);
         cli.Out.WriteLine(cli.Arguments[0]);
         if (!waits)
             return;

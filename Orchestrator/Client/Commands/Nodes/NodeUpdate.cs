@@ -10,6 +10,7 @@ internal static class NodeUpdate
             "swarmnet node update --label-add disk=ssd node2",
         ],
         NameArgument = NodeClient.Kind,
+        PlansFirstChange = true,
         Flags =
         [
             Flag.Text("--availability", "active (accept tasks), pause (no new tasks) or drain (move tasks away)"),
@@ -20,6 +21,7 @@ internal static class NodeUpdate
             Flag.Text("--role", "Node role: worker or manager"),
             Flag.List("--label-add", "Add or replace a label, key=value"),
             Flag.List("--label-rm", "Remove a label by its key"),
+            PlannedChange.Option,
         ],
     };
 

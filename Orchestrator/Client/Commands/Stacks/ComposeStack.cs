@@ -62,7 +62,7 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
             PathTable = plan.PathTable,
             PopulatedVolumes = [.. plan.PopulatedVolumes],
             ProjectFiles = await ProjectFileDigests.OfOneShotsAsync(
-                cli.Context, StackPaths.IsOnDaemonHost(cli, plan.Folder), plan, project?.Services ?? [], ct),
+                cli.Context, cli.IsOnNode, plan, project?.Services ?? [], ct),
         };
         var folders = BindFolders.Missing(cli, Selected(), project);
         if (!deployment.IsDryRun && (images.HasPushes || folders.Count > 0)) // a refusal must leave both undone
@@ -86,7 +86,7 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
         DeletedMounts.Warn(
             cli, document.Namespaces[0].Services.Select(one => one.Spec).Where(spec => unchanged.Contains(spec.Name!)),
             document.ProjectPaths!);
-        if (document.BoundPaths?.Paths is { } paths && cli.Address.SocketPath is null
+        if (document.BoundPaths?.Paths is { } paths && !cli.IsOnNode
             && plan.Changes.All(change => change.Images is null || unchanged.Contains(change.Name)))
             cli.Error.WriteLine("Warning: local changes to these paths are not deployed, because tasks mount them from "
                 + $"their nodes: {string.Join(", ", paths.Values)}");

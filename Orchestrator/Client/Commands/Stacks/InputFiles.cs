@@ -31,7 +31,7 @@ internal sealed class InputFiles(CliContext context, IReadOnlyList<string> named
         Name = stack,
         Files = [.. files],
         Folder = context.Folder,
-        Home = context.Variable("HOME") ?? "/",
+        Home = context.Variable("HOME") ?? (context.HasUploadedProject ? Path.Join(context.Folder, "~") : "/"),
         Variable = context.Variable,
         ReadFile = Read,
         Stat = path => context.Stat(path, true),

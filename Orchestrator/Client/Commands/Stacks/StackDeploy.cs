@@ -7,7 +7,6 @@ internal static class StackDeploy
 {
     public const string Prune = "--prune";
     public const string ImagesFrom = "--images-from";
-    public const string DryRun = "--dry-run";
 
     private static ArgumentSyntax Arguments => ArgumentSyntax.AtLeast(1, "STACK [SERVICE...]");
 
@@ -29,7 +28,7 @@ internal static class StackDeploy
             .. SharedFlags(),
             .. ConvergenceOptions.Flags(),
             Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
-            Flag.Switch(DryRun, "Show the changes without applying them; exit code 7 if there are changes"),
+            Flag.Switch("--dry-run", "Show the changes without applying them; exit code 7 if there are changes"),
         ],
     };
 
@@ -58,7 +57,7 @@ internal static class StackDeploy
     private static Task<int> DeployAsync(Invocation cli, CancellationToken ct)
     {
         SpecChanges.RequireDryRunForValues(cli);
-        return RunAsync(cli, cli.IsOn(DryRun), ct);
+        return RunAsync(cli, cli.IsOn("--dry-run") || cli.IsDryRun, ct);
     }
 
     private static Task<int> RunAsync(Invocation cli, bool isDryRun, CancellationToken ct)

@@ -32,6 +32,7 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
             ImagesFrom = cli.Text(StackDeploy.ImagesFrom),
             Placement = isDryRun && !isPreview,
             ShowValues = cli.IsOn(SpecChanges.ShowValues),
+            Plan = cli.Context.ExpectedPlan,
         };
         return isDryRun ? SendOnceAsync() : _retrier.SendAsync(SendOnceAsync, ct);
 
@@ -45,7 +46,10 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
         foreach (var change in plan.Namespaces.SelectMany(ns => ns.Changes))
             change.Warnings = Hint.Take(change);
         if (isDryRun)
+        {
+            cli.Context.OnPlanned(plan.Id);
             return StackDiff.Write(cli, plan, ns => In(cli, document, ns.Name));
+        }
         var outputs = plan.Namespaces.Select(ns => new DeploymentOutput(In(cli, document, ns.Name), ns)).ToList();
         outputs.ForEach(output => output.WriteNamespace(cli.Out));
         outputs.ForEach(output => output.Write(cli.Out, hasHeading: outputs.Count > 1, waits: !cli.IsOn("--detach")));

@@ -52,7 +52,7 @@ internal static class StackDiff
         int Count(string action) => changes.Count(one => one.Kind == StackChangeDto.Service && one.Action == action);
     }
 
-    private static void Write(TextWriter output, StackChangeDto change)
+    public static void Write(TextWriter output, StackChangeDto change)
     {
         var sign = change.Action switch { StackChangeDto.Create => '+', StackChangeDto.Remove => '-', _ => '~' };
         var summary = change.Summary is null ? "" : $": {change.Summary}";

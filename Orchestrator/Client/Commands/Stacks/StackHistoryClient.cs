@@ -25,10 +25,10 @@ internal static class StackHistoryClient
             () => DeploymentJson.Wire.DeploymentStatusDto, ct);
 
     public static Task<StackRollbackDto> RollBackStackAsync(
-        this ApiClient api, string stack, ulong revision, string? login, CancellationToken ct) =>
+        this ApiClient api, string stack, ulong revision, string? login, string? plan, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision)), ("login", login)), body: null,
-            StackHistoryJson.Wire.StackRollbackDto, ct);
+            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision)), ("login", login), ("plan", plan)),
+            body: null, StackHistoryJson.Wire.StackRollbackDto, ct);
 
     public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
         api.DeleteAsync(PathOf(stack, "/revisions"), ct);

@@ -38,6 +38,17 @@ internal static class StackRemove
         var items = await ListInRemovalOrderAsync(cli, stack, ct);
         if (items.Count == 0)
             cli.Error.WriteLine($"Nothing found in stack: {stack}");
+        if (cli.IsDryRun) // the managers have validated the removal of the services
+            throw new DryRunException(new()
+            {
+                Changes =
+                [
+                    .. items.Select(item => new StackChangeDto
+                    {
+                        Kind = item.Kind, Name = item.Name, Action = StackChangeDto.Remove,
+                    }),
+                ],
+            });
         var waits = !cli.IsOn("--detach");
         var waitsForServices = waits && items.Any(item => item.Kind == "service");
         var failures = new List<CliException>();

@@ -16,7 +16,7 @@ internal static class StackRollback
         [
             .. ConvergenceOptions.Flags(),
             Flag.Text("--to", "Revision to roll back to; see swarmnet stack history", "revision"),
-            Flag.Switch(StackDeploy.DryRun, "Show the changes without applying them; exit code 7 if there are changes"),
+            Flag.Switch("--dry-run", "Show the changes without applying them; exit code 7 if there are changes"),
         ],
     };
 
@@ -25,8 +25,9 @@ internal static class StackRollback
         var (stack, timeout) = (cli.Arguments[0], ConvergenceOptions.Timeout(cli));
         var requested = cli.Count("--to");
         var plan = await StackHistory.ReadAsync(cli, name => cli.Api.PlanStackRollbackAsync(name, requested, ct));
-        if (cli.IsOn(StackDeploy.DryRun))
+        if (cli.IsOn("--dry-run") || cli.IsDryRun)
         {
+            cli.Context.OnPlanned(plan.Id);
             cli.Error.WriteLine($"The target is revision {Numbers.Text(plan.Revision)}.");
             return StackDiff.Write(cli, new() { Namespaces = [ChangesOf(plan)] }, _ => cli);
         }
@@ -35,7 +36,8 @@ internal static class StackRollback
         using var api = DeploymentClient.For(cli, plan.Changes.Count);
         // The revision is explicit, so a retry cannot undo the rollback.
         var stored = await retrier.SendAsync(
-            () => api.RollBackStackAsync(stack, plan.Revision, cli.Context.LoginName(), ct), ct);
+            () => api.RollBackStackAsync(stack, plan.Revision, cli.Context.LoginName(), cli.Context.ExpectedPlan, ct),
+            ct);
         if (stored.Changes.Count == 0)
             cli.Error.WriteLine($"The stack already matches revision {Numbers.Text(stored.Revision)}.");
         else

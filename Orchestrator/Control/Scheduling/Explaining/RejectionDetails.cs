@@ -51,7 +51,7 @@ public static class RejectionDetails
         if (group.Request.Constraints.FirstOrDefault(each => each?.Matches(node) != true) is not { } unmet)
             return new("a constraint is not a valid expression", "correct the constraint");
         var actual = unmet.ValueOn(node) is { } value ? $"the node has {value}" : "the node has no value";
-        return new($"requires {unmet.Text}, {actual}", RemedyOf(unmet, node));
+        return new($"requires {unmet.Text}, {actual}", RemedyOf(group.Networks.State.AllNamespaces, unmet, node));
     }
 
     internal static RejectionDetail Files() => new(
@@ -136,20 +136,34 @@ public static class RejectionDetails
         _ => node.Id.Value,
     };
 
-    private static string RemedyOf(Constraint constraint, Node node)
+    private static string RemedyOf(StateSnapshot state, Constraint constraint, Node node)
     {
         var expression = constraint.Expression;
         var isLabel = expression.Key.StartsWith(NodeLabels, StringComparison.OrdinalIgnoreCase);
         var label = isLabel ? expression.Key[NodeLabels.Length..] : "";
+        var present = node.Spec.Labels.Keys.Where(key => key.Equals(label, StringComparison.OrdinalIgnoreCase));
+        var others = node.Spec.Labels.RemoveRange(present);
         return expression switch
         {
             { Operator: ExpressionOperator.AnyOf, Values: [{ Text: var value }, ..] }
                 when isLabel && ValuePattern.IsLiteral(value) =>
-                $"swarmnet node update --label-add {label}={value} {NameOf(node)}",
+                Update($"--label-add {ShellWords.Quote(label)}={ShellWords.Quote(value)}", others.Add(label, value)),
             { Operator: ExpressionOperator.NoneOf or ExpressionOperator.Absent } when isLabel =>
-                $"swarmnet node update --label-rm {label} {NameOf(node)}",
+                Update($"--label-rm {ShellWords.Quote(label)}", others),
             _ when isLabel => $"change the node's label {label}, or change the constraint",
             _ => "change the constraint, or use another node",
         };
+
+        // A fix must not stop the tasks that need the present label.
+        string Update(string flag, ImmutableSortedDictionary<string, string> labels)
+        {
+            var changed = node with { Spec = node.Spec with { Labels = labels } };
+            var isNeeded = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources())
+                .SelectMany(task => ParsedConstraints.Of(state.SpecOf(task)).Hard)
+                .Any(other => other?.Matches(node) == true && !other.Matches(changed));
+            return isNeeded
+                ? $"change the constraint, or use another node: this node's tasks need its label {label} as it is"
+                : $"swarmnet node update {flag} {NameOf(node)}";
+        }
     }
 }

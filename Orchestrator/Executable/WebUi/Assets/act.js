@@ -1,8 +1,12 @@
-/** A dialog for a change: what will happen, the command for it, and what that says while it runs. */
+/** A dialog for a change: the manager's plan for it, its command, and the command's output. */
 import { commandLine, copy, wasCopied } from './commands.js';
 import { stayBelow } from './controls.js';
-import { can, run } from './server.js';
+import { Preview, apply } from './preview.js';
+import { can } from './server.js';
 import { draw, h, redraw } from './view.js';
+import { capital } from './words.js';
+
+const Outdated = 'The cluster has changed since the preview, so nothing was run. Check the new plan.';
 
 let open = null;
 let finished = 0;
@@ -13,48 +17,73 @@ export const finishedActs = () => finished;
 /**
  * @param offer.title, offer.text what it is about
  * @param offer.permission one or several, without which there is no button
+ * @param offer.services those that the change needs control of; the manager reports for each whether the caller has it
+ * @param offer.isPossible false removes the button
  * @param offer.fields {name, label, value, type, hint, options}; options are pairs of a value and its label
- * @param offer.details() draws what would change
+ * @param offer.details() draws more about the change
  * @param offer.files(values) the blobs, by name, that the command finds in its folder
- * @param offer.command(values) words of the command; null while something is missing
- * @param offer.preview(values) the same for one that only tells what would come of it
+ * @param offer.command(values) words of the command; null while a value is invalid
+ * @param offer.needs what makes the values valid
+ * @param offer.conflict() resolves to a message if the values rest on something that has changed since the opening
  * @param offer.request(values) calls the API instead of the command; resolves to a function that draws the result
  * @param offer.danger the name to be typed before it goes
  * @param offer.verb of the button
+ * @param opener gets the focus back
  */
-function act(offer) {
+export function act(offer, opener) {
     const dialog = document.createElement('dialog');
-    open = {
+    const one = {
         dialog,
         offer,
-        values: Object.fromEntries((offer.fields ?? []).map(field => [field.name, field.value ?? ''])),
+        fields: offer.fields ?? [],
+        values: {},
         typed: '',
+        preview: new Preview(drawAct),
         output: [],
+        /** asks, runs, done, failed or unknown */
         state: 'asks',
+        message: '',
         stop: new AbortController(),
     };
+    for (const field of one.fields) one.values[field.name] = field.value ?? '';
+    open = one;
     dialog.addEventListener('close', () => {
-        open.stop.abort();
-        open = null;
+        one.stop.abort();
+        one.preview.clear();
+        if (open === one) open = null;
         dialog.remove();
+        (opener.isConnected ? opener : document.querySelector('main h1'))?.focus();
     });
     dialog.setAttribute('aria-labelledby', 'act');
     document.body.append(dialog);
-    drawAct();
+    plan(one);
     dialog.showModal();
     const first = dialog.querySelector('input, select, textarea');
     first?.focus();
     first?.select?.();
 }
 
+const isOffered = ({ permission, services = [], isPossible = true }) =>
+    isPossible && [permission].flat().every(can) && !services.some(service => service?.Denied);
+
 /**
- * A button that opens the dialog; nothing for a caller without the permission.
+ * A button that opens the dialog; nothing if the manager would refuse the caller.
  * @param {string | null} kind
  * @param {string | null} title
  */
 export const actButton = (label, make, kind = null, title = null) =>
-    [make().permission].flat().every(can)
-    && h('button', { class: kind, title, 'aria-label': title, onclick: () => act(make()) }, label);
+    isOffered(make())
+    && h(
+        'button',
+        {
+            class: kind,
+            title,
+            'aria-label': title,
+            'aria-haspopup': 'dialog',
+            onclick: event => act(make(), event.currentTarget),
+        },
+        label,
+    );
 
 /** When people go elsewhere. */
 export function closeAct() {
@@ -66,41 +95,46 @@ export function drawAct() {
     if (open) draw(open.dialog, content(open));
 }
 
-function content(one) {
-    const { offer, values, state } = one;
+function inputOf({ offer, values }) {
     const command = offer.command(values);
-    const ready = command && (!offer.danger || one.typed === offer.danger);
+    return command && { command, files: offer.files?.(values) ?? new Map() };
+}
+
+/** Replaces the preview by that of the present values. */
+function plan(one, waitsForTyping = false) {
+    const input = inputOf(one);
+    if (input) one.preview.load(input, waitsForTyping);
+    else one.preview.clear();
+    drawAct();
+}
+
+function content(one) {
+    const { offer, state, preview } = one;
+    const command = offer.command(one.values);
+    const asks = state === 'asks';
+    const ready = asks && preview.plan && (!offer.danger || one.typed === offer.danger);
     return h(
         'form',
         {
             method: 'dialog',
+            novalidate: true,
             onsubmit: event => {
                 event.preventDefault();
-                if (state === 'asks' && ready) start(one, command);
+                if (ready) start(one);
             },
         },
         h('h2', { id: 'act' }, offer.title),
         offer.text && h('p', null, offer.text),
-        state === 'asks' && offer.details?.(),
-        // The fields stay during a preview, because a script cannot select a file again.
-        (state === 'asks' || one.isPreview) && (offer.fields ?? []).map(field => fieldOf(one, field)),
-        state === 'asks'
-            && offer.danger
+        asks && offer.details?.(),
+        // The fields stay in the document, because a script cannot select a file again.
+        one.fields.length > 0
             && h(
-                'label',
-                { class: 'field' },
-                h('span', null, 'Type ', h('b', null, offer.danger), ' to confirm'),
-                h('input', {
-                    type: 'text',
-                    autocomplete: 'off',
-                    spellcheck: 'false',
-                    value: one.typed,
-                    oninput: event => {
-                        one.typed = event.target.value;
-                        drawAct();
-                    },
-                }),
+                'fieldset',
+                { hidden: state === 'done', disabled: !asks },
+                one.fields.map(field => fieldOf(one, field)),
             ),
+        asks && previewOf(one, command),
+        asks && offer.danger && confirmation(one),
         one.result?.(),
         command
             && !one.result
@@ -114,28 +148,47 @@ function content(one) {
                     wasCopied(commandLine(command)) ? 'Copied' : 'Copy as command',
                 ),
             ),
-        one.output.length > 0 && outputOf(one.output),
-        h('p', { role: 'status', class: `end ${one.problem && offer.request ? 'failed' : state}` }, wordsFor(one)),
+        one.output.length > 0 && outputOf(one.output, { 'aria-label': 'Command output', attach: stayBelow }),
+        h('p', { role: 'status', class: `end ${state}` }, one.message),
         h(
             'div',
             { class: 'buttons' },
-            h('button', { type: 'button', onclick: () => one.dialog.close() }, state === 'asks' ? 'Cancel' : 'Close'),
-            state === 'asks'
-                && offer.preview
-                && h(
-                    'button',
-                    { type: 'button', disabled: !command, onclick: () => start(one, offer.preview(values), true) },
-                    'Preview changes',
-                ),
-            state === 'asks'
-                && h(
-                    'button',
-                    { class: offer.danger ? 'main danger' : 'main', disabled: !ready },
-                    offer.verb ?? 'Run',
-                ),
+            h('button', { type: 'button', onclick: () => one.dialog.close() }, asks ? 'Cancel' : 'Close'),
+            (state === 'failed' || (asks && command && !preview.plan && !preview.isPending))
+                && h('button', { type: 'button', onclick: () => ask(one, '') }, asks ? 'Preview again' : 'Back'),
+            asks
+                && h('button', { class: offer.danger ? 'main danger' : 'main', disabled: !ready }, offer.verb ?? 'Run'),
         ),
     );
 }
+
+function previewOf({ offer, preview }, command) {
+    return h(
+        'section',
+        { 'aria-label': 'Preview', 'aria-live': 'polite', 'aria-busy': String(preview.isPending) },
+        !command && h('p', { class: 'soft' }, offer.needs),
+        preview.isPending && h('p', { class: 'soft' }, 'Planning the change…'),
+        preview.problem && h('p', { class: 'bad' }, `There is no preview: ${preview.problem}`),
+        preview.output.length > 0 && outputOf(preview.output, {}),
+    );
+}
+
+const confirmation = one =>
+    h(
+        'label',
+        { class: 'field' },
+        h('span', null, 'Type ', h('b', null, one.offer.danger), ' to confirm'),
+        h('input', {
+            type: 'text',
+            autocomplete: 'off',
+            spellcheck: 'false',
+            value: one.typed,
+            oninput: event => {
+                one.typed = event.target.value;
+                drawAct();
+            },
+        }),
+    );
 
 function fieldOf(one, field) {
     const props = {
@@ -143,21 +196,20 @@ function fieldOf(one, field) {
         value: one.values[field.name],
         oninput: event => {
             one.values[field.name] = field.type === 'file' ? (event.target.files[0] ?? '') : event.target.value;
-            // What a preview has said was about other values.
-            Object.assign(one, { output: [], problem: '' });
-            drawAct();
+            one.message = '';
+            plan(one, true);
         },
     };
     return h(
         'label',
         { class: 'field' },
         h('span', null, field.label),
-        inputOf(field, props),
+        controlOf(field, props),
         field.hint && h('small', null, field.hint),
     );
 }
 
-function inputOf(field, props) {
+function controlOf(field, props) {
     if (field.options)
         return h(
             'select',
@@ -177,71 +229,49 @@ function inputOf(field, props) {
     });
 }
 
-/** What a command has said. */
-export const outputOf = output =>
+const outputOf = (output, props) =>
     h(
         'pre',
-        { class: 'output', tabindex: 0, 'aria-label': 'Command output', attach: stayBelow },
+        { class: 'output', tabindex: 0, ...props },
         output.map((part, i) => h('span', { key: i, class: part.kind }, part.text)),
     );
 
-function wordsFor(one) {
-    switch (one.state) {
-        case 'runs':
-            return one.offer.request ? 'Running…' : 'Running. The change continues if you close this dialog.';
-        case 'done':
-            return one.result ? '' : 'Done.';
-        case 'failed':
-            return one.problem;
-        default:
-            return one.problem || (one.output.length > 0 ? 'Nothing has been changed yet.' : '');
-    }
+/** Returns to the form, which has kept its values. */
+function ask(one, message) {
+    Object.assign(one, { state: 'asks', message, output: [] });
+    plan(one);
 }
 
-async function start(one, command, onlyTells = false) {
-    Object.assign(one, { state: 'runs', output: [], problem: '', isPreview: onlyTells });
+async function start(one) {
+    const { offer } = one;
+    const message = 'Running. A change that has started continues if you close this dialog.';
+    Object.assign(one, { state: 'runs', message, output: [] });
     drawAct();
-    // The field where people were has gone.
-    if (!one.dialog.contains(document.activeElement)) one.dialog.querySelector('.buttons button').focus();
-    if (one.offer.request) await request(one);
-    else {
-        const files = one.offer.files?.(one.values) ?? new Map();
-        const code = await perform(command, files, one.output, one.stop.signal, drawAct);
-        if (typeof code === 'string') one.problem = code;
-        else if (code !== 0) one.problem = `The command failed with exit code ${code}.`;
-        one.state = onlyTells ? 'asks' : one.problem ? 'failed' : 'done';
-    }
+    // The field where people were is disabled.
+    one.dialog.querySelector('.buttons button').focus();
+    const conflict = await offer.conflict?.();
+    const outcome = conflict
+        ? { state: 'asks', message: conflict }
+        : await (offer.request
+              ? request(one)
+              : apply(inputOf(one), one.preview.plan, one.output, one.stop.signal, drawAct));
+    if (outcome.state === 'outdated') ask(one, Outdated);
+    else if (outcome.state === 'asks') ask(one, outcome.message);
+    else Object.assign(one, outcome);
     finished++;
     drawAct();
     redraw();
 }
 
-/** After an error the fields return, so that they can be corrected. */
 async function request(one) {
+    const shown = one.preview.plan;
+    await one.preview.load(inputOf(one));
+    if (one.preview.plan !== shown) return { state: 'outdated' };
     try {
-        Object.assign(one, { result: await one.offer.request(one.values), state: 'done' });
+        return { state: 'done', message: '', result: await one.offer.request(one.values) };
     } catch (error) {
-        Object.assign(one, { problem: error.message, state: 'asks' });
-    }
-}
-
-/**
- * Runs a command, and adds what it says to the output.
- * @returns its exit code, or in words why there is none
- */
-export async function perform(command, files, output, signal, changed) {
-    try {
-        for await (const part of run(command, files, signal)) {
-            if (part.ExitCode !== undefined) return part.ExitCode;
-            // Progress comes on the same way as errors, which say that they are some.
-            const kind = part.Error === undefined ? null : /^Error/m.test(part.Error) ? 'bad' : 'soft';
-            output.push({ text: part.Out ?? part.Error, kind });
-            changed();
-        }
-        return 'The connection was lost before the command finished. Changes that have already started continue.';
-    } catch (error) {
-        return error.name === 'AbortError'
-            ? 'Stopped. Changes that have already started continue.'
-            : `The command failed: ${error.message}`;
+        return error.status
+            ? { state: 'asks', message: capital(error.message) }
+            : { state: 'unknown', message: `${capital(error.message)}, so the outcome is unknown.` };
     }
 }

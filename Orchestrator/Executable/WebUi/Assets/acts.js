@@ -1,6 +1,6 @@
 /** The changes that the page offers, as commands. */
 import { cluster } from './cluster.js';
-import { can } from './server.js';
+import { servicesOf } from './stacks.js';
 import { isAutoscaled, isJob, modeOf, nodeName } from './states.js';
 import { imageOf } from './words.js';
 
@@ -21,6 +21,7 @@ export const canScale = service => !modeOf(service).startsWith('global') && !isA
 export const scale = service => ({
     title: `Scale ${service.Spec.Name}`,
     permission: 'update service',
+    services: [service],
     fields: [
         {
             name: 'replicas',
@@ -33,26 +34,26 @@ export const scale = service => ({
     ],
     command: ({ replicas }) =>
         /^\d{1,9}$/.test(replicas) ? ['service', 'scale', `${serviceArgument(service)}=${Number(replicas)}`] : null,
+    needs: 'Enter a whole number from 0 to 999999999.',
     verb: 'Scale',
 });
 
-export const updateImage = service => {
-    const command = (image, ...more) =>
-        image.trim() ? ['service', 'update', ...more, `--image=${image.trim()}`, serviceArgument(service)] : null;
-    return {
-        title: `Update the image of ${service.Spec.Name}`,
-        permission: 'update service',
-        text: 'Tasks are replaced in a rolling update, according to the update policy of the service.',
-        fields: [{ name: 'image', label: 'Image', value: imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image) }],
-        command: ({ image }) => command(image),
-        preview: can('plan service') && (({ image }) => command(image, '--dry-run')),
-        verb: 'Update',
-    };
-};
+export const updateImage = service => ({
+    title: `Update the image of ${service.Spec.Name}`,
+    permission: 'update service',
+    services: [service],
+    text: 'Tasks are replaced in a rolling update, according to the update policy of the service.',
+    fields: [{ name: 'image', label: 'Image', value: imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image) }],
+    command: ({ image }) =>
+        image.trim() ? ['service', 'update', `--image=${image.trim()}`, serviceArgument(service)] : null,
+    needs: 'Enter an image.',
+    verb: 'Update',
+});
 
 export const restart = service => ({
     title: `Restart ${service.Spec.Name}`,
     permission: 'update service',
+    services: [service],
     text: 'All tasks are replaced with identical ones in a rolling update.',
     command: () => ['service', 'update', '--force', serviceArgument(service)],
     verb: 'Restart',
@@ -61,6 +62,7 @@ export const restart = service => ({
 export const runJob = service => ({
     title: `Run ${service.Spec.Name} again`,
     permission: 'update service',
+    services: [service],
     command: () => ['service', 'run', serviceArgument(service)],
     verb: 'Run',
 });
@@ -69,6 +71,7 @@ export const runJob = service => ({
 export const rollBack = (service, revision = null) => ({
     title: revision ? `Roll ${service.Spec.Name} back to revision ${revision}` : `Roll ${service.Spec.Name} back`,
     permission: revision ? 'rollback service' : 'update service',
+    services: [service],
     text: revision
         ? 'The service is restored to this revision. Its tasks are replaced in a rolling update.'
         : 'The last change to the service is reverted. Its tasks are replaced in a rolling update.',
@@ -79,6 +82,7 @@ export const rollBack = (service, revision = null) => ({
 export const promote = service => ({
     title: `Continue the update of ${service.Spec.Name}`,
     permission: 'update service',
+    services: [service],
     text: 'The remaining tasks are replaced.',
     command: () => ['service', 'promote', serviceArgument(service)],
     verb: 'Continue update',
@@ -87,6 +91,7 @@ export const promote = service => ({
 export const abort = service => ({
     title: `Abort the update of ${service.Spec.Name}`,
     permission: 'update service',
+    services: [service],
     text: 'All tasks are rolled back to the revision before the update.',
     command: () => ['service', 'abort', serviceArgument(service)],
     verb: 'Abort update',
@@ -95,6 +100,7 @@ export const abort = service => ({
 export const removeService = service => ({
     title: `Remove ${service.Spec.Name}`,
     permission: 'delete service',
+    services: [service],
     text: 'The tasks of the service are stopped, and its history is deleted. This cannot be undone.',
     danger: service.Spec.Name,
     command: () => ['service', 'rm', serviceArgument(service)],
@@ -104,6 +110,7 @@ export const removeService = service => ({
 export const removeStack = stack => ({
     title: `Remove the stack ${stack}`,
     permission: 'delete service',
+    services: servicesOf(stack),
     text: 'All its services, secrets, configs and networks are removed. Volumes are kept. This cannot be undone.',
     danger: stack,
     command: () => ['stack', 'rm', stack],
@@ -113,9 +120,15 @@ export const removeStack = stack => ({
 const Availabilities = {
     active: ['Activate', 'The node accepts new tasks again.'],
     pause: ['Pause', 'The node keeps its tasks, but accepts no new ones.'],
-    drain: [
-        'Drain',
-        'The node accepts no new tasks, and its tasks move to other nodes. Jobs that may not restart finish first.',
+    drain: ['Drain', 'The node accepts no new tasks, and its tasks leave it. Jobs that may not restart finish first.'],
+};
+
+const VolumesField = {
+    name: 'volumes',
+    label: 'Volumes',
+    options: [
+        ['', 'Stay on this node'],
+        ['move', 'Move with their tasks'],
     ],
 };
 
@@ -123,13 +136,11 @@ export const setAvailability = (node, availability) => ({
     title: `${Availabilities[availability][0]} ${nodeName(node)}`,
     permission: 'update node',
     text: Availabilities[availability][1],
-    command: () => [
-        'node',
-        'update',
-        `--availability=${availability}`,
-        ...(availability === 'drain' ? ['--wait'] : []),
-        nodeArgument(node),
-    ],
+    fields: availability === 'drain' ? [VolumesField] : [],
+    command: ({ volumes }) =>
+        availability === 'drain'
+            ? ['node', 'drain', ...(volumes ? ['--move-volumes'] : []), nodeArgument(node)]
+            : ['node', 'update', `--availability=${availability}`, nodeArgument(node)],
     verb: Availabilities[availability][0],
 });
 
@@ -143,6 +154,7 @@ export const addLabel = node => ({
         /^[^\s=]+=.*$/.test(label.trim())
             ? ['node', 'update', `--label-add=${label.trim()}`, nodeArgument(node)]
             : null,
+    needs: 'Enter a label as key=value. The key has no spaces.',
     verb: 'Add',
 });
 
@@ -165,6 +177,7 @@ export const promoteNode = node => ({
 export const demoteNode = node => ({
     title: `Demote ${nodeName(node)} to worker`,
     permission: ['update node', 'update node-role'],
+    isPossible: [...cluster.nodes.values()].some(other => other.ID !== node.ID && other.Spec.Role === 'manager'),
     text: 'The node stops being a manager. Its tasks keep running.',
     danger: nodeName(node),
     command: () => ['node', 'demote', nodeArgument(node)],
@@ -196,6 +209,8 @@ export const removeThing = (kind, name, id) => ({
 /** A command that the managers propose. */
 export const proposed = command => ({
     title: 'Apply the suggested fix',
-    permission: `update ${command[0]}`,
+    permission: 'update node',
+    // Other commands, such as the replacement of a node, have no dry run, and are only shown.
+    isPossible: command[0] === 'node' && command[1] === 'update',
     command: () => command,
 });

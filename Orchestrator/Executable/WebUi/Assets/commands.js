@@ -8,11 +8,6 @@ export const commandLine = command => ['swarmnet', ...scopeFlags(command), ...co
 
 export const createServiceLine = () => commandLine(['service', 'create', '--name', 'web', 'IMAGE']);
 
-/** The command in a line that the managers propose; null when it is not a plain swarmnet command. */
-export function commandIn(line) {
-    return /^swarmnet ([\w@%+=:,./ -]+)$/.exec(line ?? '')?.[1].split(' ') ?? null;
-}
-
 let copied = '';
 
 /** What was copied last, for a moment. */

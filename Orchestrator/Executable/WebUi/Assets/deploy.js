@@ -1,42 +1,78 @@
 /** A compose file, and the files that it names: what would change, then the change itself. */
-import { outputOf, perform } from './act.js';
-import { commandLine, copy, wasCopied } from './commands.js';
-import { Main, draft, filesToSend, isStackName, missingFiles, takeFiles } from './draft.js';
+import { act } from './act.js';
+import {
+    draft,
+    fileFlags,
+    filesToSend,
+    isStackName,
+    missingFiles,
+    restoreDraft,
+    saveDraft,
+    takeFiles,
+} from './draft.js';
 import { filesOf, hasFiles } from './dropped.js';
 import { quotaSummary } from './namespaces.js';
 import { link } from './route.js';
-import { can, canDeploy } from './server.js';
 import { stacks } from './stacks.js';
 import { h, redraw } from './view.js';
 import { bytes } from './words.js';
 
-const ExitWithChanges = 7;
-
-/** The command that was run last. Kept while people look at other views, as the draft is. */
-const last = {
-    output: [],
-    /** runs, done or failed */
-    state: '',
-    words: '',
-    stop: null,
-};
+/** A mounted folder may have thousands. */
+const MostListed = 20;
 
 export function deployView() {
+    restoreDraft();
     return { title: 'Deploy', draw };
+}
+
+/** The dialog keeps the draft as it is now. */
+function deployment(stack) {
+    const command = ['stack', 'deploy', ...fileFlags(), ...(draft.prune ? ['--prune'] : []), stack];
+    const files = filesToSend();
+    return { title: `Deploy ${stack}`, command: () => command, files: () => files, verb: 'Deploy' };
+}
+
+/** @returns what prevents a deployment; '' if nothing does */
+function obstacle(stack) {
+    if (draft.text.trim() === '') return 'Paste or drop a Compose file.';
+    if (!isStackName(stack)) return 'Enter the name of the stack.';
+    return draft.lacking.length > 0 ? 'Add the missing files again, or remove them from the list.' : '';
+}
+
+function fileItem(name, note) {
+    function remove() {
+        draft.files.delete(name);
+        set('lacking', draft.lacking.filter(other => other !== name));
+    }
+    return h(
+        'li',
+        { key: name },
+        h('code', null, name),
+        note,
+        h('button', { class: 'small', 'aria-label': `Remove the file ${name}`, onclick: remove }, '×'),
+    );
+}
+
+function fileList() {
+    const items = [
+        ...draft.lacking.map(name => fileItem(name, h('span', { class: 'warn' }, ' is missing '))),
+        ...[...draft.files].map(([name, { size }]) => fileItem(name, h('span', { class: 'soft' }, ` ${bytes(size)} `))),
+    ];
+    return [
+        items.slice(0, MostListed),
+        items.length > MostListed && h('li', { class: 'soft' }, `and ${items.length - MostListed} more`),
+    ];
 }
 
 function draw() {
     const stack = draft.stack.trim();
     const isName = isStackName(stack);
-    const command = verb => ['stack', verb, `--compose-file=${Main}`, ...(draft.prune ? ['--prune'] : []), stack];
-    const ready = isName && draft.text.trim() !== '' && last.state !== 'runs' && canDeploy();
     return h(
         'div',
         { class: 'deploy', ondragover: allowFiles, ondrop: drop },
         h('h1', { tabindex: -1 }, 'Deploy'),
         quotaSummary(),
         h('p', { class: 'soft' }, 'Paste a Compose file, or drop it here with the files that it refers to.'),
-        !canDeploy() && h('p', { class: 'why' }, 'This session is read-only, so you cannot deploy.'),
         h(
             'div',
             { class: 'columns' },
@@ -114,26 +150,7 @@ function draw() {
                 h(
                     'ul',
                     { class: 'plain' },
-                    [...draft.files].map(([name, file]) =>
-                        h(
-                            'li',
-                            { key: name },
-                            h('code', null, name),
-                            h('span', { class: 'soft' }, ` ${bytes(file.size)} `),
-                            h(
-                                'button',
-                                {
-                                    class: 'small',
-                                    'aria-label': `Remove the file ${name}`,
-                                    onclick: () => {
-                                        draft.files.delete(name);
-                                        redraw();
-                                    },
-                                },
-                                '×',
-                            ),
-                        ),
-                    ),
+                    fileList(),
                     missingFiles().map(name =>
                         h(
                             'li',
@@ -145,40 +162,23 @@ function draw() {
                     ),
                 ),
                 h('p', { role: 'status', class: 'bad' }, draft.problem),
-            ),
-            h(
-                'section',
-                null,
                 h(
                     'div',
                     { class: 'buttons' },
                     h(
                         'button',
-                        { disabled: !ready || !can('plan service'), onclick: () => start(command('diff'), false) },
-                        'Preview changes',
+                        {
+                            class: 'main',
+                            'aria-haspopup': 'dialog',
+                            disabled: obstacle(stack) !== '',
+                            onclick: event => act(deployment(stack), event.currentTarget),
+                        },
+                        'Preview and deploy',
                     ),
-                    h(
-                        'button',
-                        { class: 'main', disabled: !ready, onclick: () => start(command('deploy'), true) },
-                        'Deploy',
-                    ),
-                    last.state === 'runs' && h('button', { onclick: () => last.stop.abort() }, 'Stop'),
+                    h('span', { class: 'soft' }, obstacle(stack)),
+                    stacks().some(([name]) => name === stack)
+                        && link(['stacks', stack], null, `Open the stack ${stack}`),
                 ),
-                isName
-                    && h(
-                        'div',
-                        { class: 'command' },
-                        h('code', null, commandLine(command('deploy'))),
-                        h(
-                            'button',
-                            { onclick: () => copy(commandLine(command('deploy'))) },
-                            wasCopied(commandLine(command('deploy'))) ? 'Copied' : 'Copy as command',
-                        ),
-                    ),
-                h('p', { role: 'status', class: `end ${last.state}` }, last.words),
-                last.output.length > 0 && outputOf(last.output),
-                stacks().some(([name]) => name === stack)
-                    && h('p', null, link(['stacks', stack], null, `Open the stack ${stack}`)),
             ),
         ),
     );
@@ -186,6 +186,7 @@ function draw() {
 
 function set(name, value) {
     draft[name] = value;
+    saveDraft();
     redraw();
 }
 
@@ -209,30 +210,4 @@ function indent(event) {
     event.preventDefault();
     field.setRangeText(`\n${spaces}`, field.selectionStart, field.selectionEnd, 'end');
     set('text', field.value);
-}
-
-async function start(command, changes) {
-    Object.assign(last, {
-        state: 'runs',
-        words: changes ? 'Deploying…' : 'Comparing with the cluster…',
-        output: [],
-        stop: new AbortController(),
-    });
-    redraw();
-    const code = await perform(command, filesToSend(), last.output, last.stop.signal, redraw);
-    const fine = code === 0 || (code === ExitWithChanges && !changes);
-    last.state = fine ? 'done' : 'failed';
-    last.words =
-        typeof code === 'string'
-            ? code
-            : !fine
-              ? changes
-                  ? `The deployment failed (exit code ${code}). See the output below.`
-                  : 'The file cannot be deployed. See the output below.'
-              : changes
-                ? 'Deployed.'
-                : code === 0
-                  ? 'Nothing would change.'
-                  : 'Deploying would make these changes. Nothing has been changed yet.';
-    redraw();
 }

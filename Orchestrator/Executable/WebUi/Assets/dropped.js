@@ -1,8 +1,5 @@
 /** Files that people drop or choose. */
 
-/** Folders with thousands of files, none of which a compose file names. */
-const Skipped = new Set(['.git', 'node_modules']);
-
 const MostFiles = 2_000;
 
 /** Whether files are dropped, and not text. */
@@ -10,7 +7,8 @@ export const hasFiles = transfer => transfer.types.includes('Files');
 
 /**
  * What was dropped, folders with all that is in them.
- * @returns files by name, and the folder's name when one came alone: names begin behind it then
+ * @returns files by name, the folder's name when one came alone (names begin behind it then), and the names of the
+ *   entries that were skipped
  */
 export async function filesOf(transfer) {
     const dropped = [...transfer.items]
@@ -18,17 +16,17 @@ export async function filesOf(transfer) {
         .map(item => item.webkitGetAsEntry() ?? item.getAsFile());
     const alone = dropped.length === 1 && dropped[0].isDirectory;
     const files = new Map();
-    const folders = [];
+    const [folders, skipped] = [[], []];
     for (const one of dropped)
         if (one.isDirectory) folders.push([alone ? '' : `${one.name}/`, one]);
         else files.set(one.name, one.isFile ? await fileOf(one) : one);
     // Those further down come last, where the limit may leave some out.
     for (const [way, folder] of folders)
         for (const entry of await entriesOf(folder))
-            if (files.size >= MostFiles) break;
+            if (files.size >= MostFiles || entry.name === 'node_modules') skipped.push(way + entry.name);
             else if (entry.isFile) files.set(way + entry.name, await fileOf(entry));
-            else if (!Skipped.has(entry.name)) folders.push([`${way}${entry.name}/`, entry]);
-    return { folder: alone ? dropped[0].name : '', files };
+            else if (entry.name !== '.git') folders.push([`${way}${entry.name}/`, entry]);
+    return { folder: alone ? dropped[0].name : '', files, skipped };
 }
 
 const fileOf = entry => new Promise((resolve, reject) => entry.file(resolve, reject));
@@ -36,7 +34,7 @@ const fileOf = entry => new Promise((resolve, reject) => entry.file(resolve, rej
 async function entriesOf(folder) {
     const reader = folder.createReader();
     const all = [];
-    while (all.length < MostFiles) {
+    while (all.length <= MostFiles) {
         // A browser tells some at a time.
         const some = await new Promise((resolve, reject) => reader.readEntries(resolve, reject));
         if (some.length === 0) break;

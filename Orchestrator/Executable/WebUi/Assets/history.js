@@ -5,16 +5,26 @@ import { badge } from './controls.js';
 import { h } from './view.js';
 import { ago, fullMoment, imageOf } from './words.js';
 
-/** Longer values are cut. */
+/** Of a longer value, the start that it shares with the other one is cut. */
 const Longest = 400;
+
+/** Characters that are kept before the difference. */
+const Context = 40;
+
+function excerpt(value, other = '') {
+    let same = 0;
+    while (same < value.length && value[same] === other[same]) same++;
+    const isLong = Math.max(value.length, other.length) > Longest;
+    return isLong && same > Context ? `…${value.slice(same - Context)}` : value;
+}
 
 export const fieldChange = (change, i) =>
     h(
         'li',
         { key: i },
         h('span', { class: 'field' }, change.Subject ?? change.Field.replace(/^TaskTemplate\.(ContainerSpec\.)?/, '')),
-        change.Before !== undefined && h('del', null, change.Before.slice(0, Longest)),
-        change.After !== undefined && h('ins', null, change.After.slice(0, Longest)),
+        change.Before !== undefined && h('del', null, excerpt(change.Before, change.After)),
+        change.After !== undefined && h('ins', null, excerpt(change.After, change.Before)),
     );
 
 export function history(service, revisions, problem) {

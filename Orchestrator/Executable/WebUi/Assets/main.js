@@ -11,7 +11,7 @@ import { nodeView, nodesView } from './nodes.js';
 import { pluginsView } from './plugins.js';
 import { followLinks, here, link } from './route.js';
 import { searchView } from './search.js';
-import { can, lacks, now, openSession, session, showsDeploy } from './server.js';
+import { can, canDeploy, lacks, now, openSession, session } from './server.js';
 import { serviceView } from './service.js';
 import { servicesView } from './services.js';
 import { askToSignIn, base, removeFromUrl, signIn, storedToken, tokenInUrl } from './signin.js';
@@ -101,7 +101,7 @@ const needsWatch = kind => kind !== 'users' && kind !== 'audit';
 
 /** @returns a permission that the view needs and the caller lacks, if any */
 function missingFor(kind) {
-    if (kind === 'deploy' && !showsDeploy()) return 'create service';
+    if (kind === 'deploy' && !canDeploy()) return 'create service';
     return [needsWatch(kind) && 'read overview', Permissions[kind]].find(one => one && !can(one));
 }
 

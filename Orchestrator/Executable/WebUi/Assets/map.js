@@ -6,7 +6,7 @@ import { badge, filterField, sign } from './controls.js';
 import { nodeFilter, taskFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
 import { addressOf, link, remember, remembered } from './route.js';
-import { showsDeploy } from './server.js';
+import { canDeploy } from './server.js';
 import { Kinds, Recent, isFailedManager, kindOf, lastFailures, nodeName, reasonOf, stateOfNode } from './states.js';
 import { needsUsage, usage } from './usage.js';
 import { h, redraw } from './view.js';
@@ -114,7 +114,7 @@ export function mapView() {
                     'p',
                     { class: 'empty' },
                     'There are no services yet. ',
-                    showsDeploy() && [
+                    canDeploy() && [
                         link(['deploy'], null, 'Deploy a Compose file'),
                         ', or create a service: ',
                         h('code', null, createServiceLine()),

@@ -10,6 +10,9 @@ import { capital } from './words.js';
 /** @param {Setting} setting */
 const fieldName = setting => `setting.${setting.Name}`;
 
+/** @param {Setting} setting */
+const fileOf = setting => `${setting.Name}.txt`;
+
 /** @param {Plugin} plugin */
 const fieldsOf = plugin => [
     ...plugin.Settings.map(setting => ({
@@ -69,7 +72,9 @@ function commandOf(plugin, action, values) {
     if (timeout !== undefined && !(timeout > 0 && Number.isSafeInteger(timeout))) return null;
     const words = [
         ...set.map(setting =>
-            setting.Secret ? `--from-file=${setting.Name}=FILE` : `${setting.Name}=${values[fieldName(setting)]}`,
+            setting.Secret
+                ? `--from-file=${setting.Name}=${fileOf(setting)}`
+                : `${setting.Name}=${values[fieldName(setting)]}`,
         ),
         ...unset.map(name => `--unset=${name}`),
         ...(timeout ? [`--call-timeout=${timeout / 1e6}ms`] : []),
@@ -112,6 +117,9 @@ const update = (plugin, action) => ({
     permission: 'update plugin',
     fields: fieldsOf(plugin),
     command: (/** @type {Values} */ values) => commandOf(plugin, action, values),
+    needs: 'Change a setting. The timeout is a positive number.',
+    files: (/** @type {Values} */ values) =>
+        new Map(plugin.Settings.map(setting => [fileOf(setting), new Blob([values[fieldName(setting)]])])),
     request: (/** @type {Values} */ values) => send(plugin, action, values),
 });
 

@@ -1,7 +1,7 @@
 /** Why no node takes a task, and what would make one take it: the words of swarmnet explain. */
 import { actButton } from './act.js';
 import { proposed } from './acts.js';
-import { commandIn, copy, wasCopied } from './commands.js';
+import { copy, wasCopied } from './commands.js';
 import { nodeLink } from './controls.js';
 import { h } from './view.js';
 import { byName, count } from './words.js';
@@ -27,7 +27,7 @@ export function refusalsOf(next) {
                     nodes.slice(0, MostNames).map((node, i) => [i > 0 && ', ', nodeLink(node.NodeID)]),
                     nodes.length > MostNames && ` and ${count(nodes.length - MostNames, 'more node')}`,
                     `: ${detail}`,
-                    remedy(nodes[0].Remedy),
+                    remedy(nodes[0]),
                 ),
             ),
         ),
@@ -42,15 +42,14 @@ function alike(nodes) {
 }
 
 /** It may be a command, or a sentence. */
-function remedy(text) {
+function remedy({ Remedy: text, RemedyArguments: command }) {
     if (!text) return null;
-    if (!text.startsWith('swarmnet ')) return h('span', { class: 'remedy' }, '→ ', text);
-    const command = commandIn(text);
+    if (!command) return h('span', { class: 'remedy' }, '→ ', text);
     return h(
         'span',
         { class: 'remedy' },
         h('code', null, text),
         h('button', { onclick: () => copy(text) }, wasCopied(text) ? 'Copied' : 'Copy'),
-        command && actButton('Apply fix', () => proposed(command)),
+        actButton('Apply fix', () => proposed(command)),
     );
 }

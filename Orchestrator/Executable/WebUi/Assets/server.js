@@ -12,7 +12,7 @@ export class Refusal extends Error {
 }
 
 /**
- * What this browser may do, and which host answers. A token of `swarmnet ui` has no user and no list of permissions.
+ * What this browser may do, and which host answers. A token of `swarmnet ui` has no user.
  * @type {{LooksOnly: boolean, ExpiresAt: string, Node: string, User?: string, Permissions?: string[],
  *   ClusterPermissions?: string[]}}
  */
@@ -22,16 +22,9 @@ export const session = { LooksOnly: true, ExpiresAt: '', Node: '' };
  * Whether the server would allow it in this namespace. Denied requests fill the audit log, so views check first.
  * @param {string} permission such as `update service`
  */
-export function can(permission) {
-    if (session.Permissions) return session.Permissions.includes(permission);
-    const [verb, kind] = permission.split(' ');
-    return !['user', 'role', 'audit', 'plugin'].includes(kind) && (verb === 'read' || !session.LooksOnly);
-}
+export const can = permission => session.Permissions?.includes(permission) ?? false;
 
 export const canDeploy = () => can('create service') || can('update service');
-
-/** A read-only token of `swarmnet ui` has the view too, with its buttons disabled. */
-export const showsDeploy = () => !session.User || canDeploy();
 
 export const lacks = permission => `You lack the permission “${permission}”.`;
 
@@ -125,10 +118,11 @@ export async function* lines(answer) {
 }
 
 /**
- * Runs a command of swarmnet at the server: yields {Out}, {Error} and at last {ExitCode}.
+ * Runs a command of swarmnet at the server: yields {Out}, {Error} and at last {ExitCode, Plan}.
  * @param files blobs by name, all that it finds in its folder
+ * @param mode {DryRun: true}, or the {Plan} that a dry run has returned
  */
-export async function* run(command, files, signal) {
+export async function* run(command, files, mode, signal) {
     const contents = await Promise.all([...files].map(async ([name, blob]) => [name, await base64(blob)]));
     const answer = await ask(
         'run',
@@ -137,7 +131,7 @@ export async function* run(command, files, signal) {
             method: 'POST',
             signal,
             headers: { 'Content-Type': 'application/json' },
-            body: JSON.stringify({ Arguments: command, Files: Object.fromEntries(contents) }),
+            body: JSON.stringify({ Arguments: command, Files: Object.fromEntries(contents), ...mode }),
         },
     );
     for await (const line of lines(answer)) if (line) yield JSON.parse(line);

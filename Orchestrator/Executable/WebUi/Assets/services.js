@@ -6,7 +6,7 @@ import { serviceFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
 import { problems } from './problems.js';
 import { link, remembered } from './route.js';
-import { showsDeploy } from './server.js';
+import { canDeploy } from './server.js';
 import { countOf, isAutoscaled, isJob, modeOf, progressOf, stackOf, updateOf } from './states.js';
 import { h } from './view.js';
 import { ago, byName, imageOf } from './words.js';
@@ -58,14 +58,14 @@ export function servicesView() {
                     'div',
                     { class: 'tools' },
                     filterField('web, label:tier=front', true),
-                    showsDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
+                    canDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
                 ),
                 serviceTable(
                     rows,
                     growth,
                     cluster.services.size > 0
                         ? 'No services match the filter.'
-                        : showsDeploy()
+                        : canDeploy()
                           ? 'There are no services yet. Deploy a Compose file, or create a service: '
                             + createServiceLine()
                           : 'There are no services yet.',

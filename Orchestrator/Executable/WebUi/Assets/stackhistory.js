@@ -5,6 +5,7 @@ import { badge } from './controls.js';
 import { isStackName } from './draft.js';
 import { fieldChange } from './history.js';
 import { now, read } from './server.js';
+import { servicesOf } from './stacks.js';
 import { h } from './view.js';
 import { ago, capital, fullMoment, shortId } from './words.js';
 
@@ -14,8 +15,6 @@ import { ago, capital, fullMoment, shortId } from './words.js';
  * @typedef {{Kind: string, Name: string, Action: string, Fields?: Field[]}} Change
  * @typedef {{Number: number, CreatedAt: string, Status: string, Changes: Change[], Current?: boolean, MadeBy?: string,
  *     ClientLogin?: string, Commit?: Commit, ImageCommit?: Commit, OneShots?: string[], RollbackTo?: number}} Revision
- * @typedef {{Revision: number, Changes: Change[], Warnings: string[],
- *     OneShots?: {Service: string, Action: string, Reason: string}[]}} Plan
  */
 
 /** Milliseconds. The watch stream does not report the outcome of a deployment. */
@@ -26,9 +25,6 @@ const Kinds = { deployed: 'good', failed: 'bad', unfinished: 'busy' };
 
 /** @type {Record<string, string>} */
 const Actions = { create: 'added', update: 'changed', remove: 'removed' };
-
-/** @type {Record<string, string>} */
-const Verdicts = { run: 'runs', continue: 'continues', skip: 'is skipped' };
 
 /** @param {string} stack */
 const pathOf = stack => `api/swarmnet/v1/stacks/${encodeURIComponent(stack)}`;
@@ -112,42 +108,15 @@ const changeList = changes =>
     );
 
 /**
- * The command names the revision of the preview, so that it cannot return to another one.
  * @param {string} stack
  * @param {number} [revision] the managers choose it by default
  */
-export function rollBackStack(stack, revision) {
-    const plan = new Answer(() => read(`${pathOf(stack)}/plan-rollback`, { to: revision }, { method: 'POST' }));
-    return {
-        title: `Roll ${stack} back`,
-        permission: 'rollback service',
-        details: () => preview(plan.get('once'), plan.problem),
-        command: () =>
-            plan.value && isStackName(stack) ? ['stack', 'rollback', `--to=${plan.value.Revision}`, stack] : null,
-        verb: 'Roll back',
-    };
-}
-
-/**
- * @param {Plan | undefined} plan
- * @param {string} problem
- */
-function preview(plan, problem) {
-    if (!plan) return h('p', { class: problem ? 'bad' : 'soft' }, capital(problem) || 'Comparing with the cluster…');
-    return h(
-        'section',
-        { 'aria-label': 'Preview' },
-        h(
-            'p',
-            null,
-            plan.Changes.length > 0
-                ? `The stack returns to revision ${plan.Revision}. Volumes keep their data.`
-                : `The stack already matches revision ${plan.Revision}.`,
-        ),
-        changeList(plan.Changes),
-        (plan.OneShots ?? []).map(({ Service, Action, Reason }) =>
-            h('p', { class: 'soft' }, `One-shot ${Service} ${Verdicts[Action]}: ${Reason}`),
-        ),
-        plan.Warnings.map(warning => h('p', { class: 'warn' }, capital(warning))),
-    );
-}
+export const rollBackStack = (stack, revision) => ({
+    title: `Roll ${stack} back`,
+    permission: 'rollback service',
+    services: servicesOf(stack),
+    isPossible: isStackName(stack),
+    text: 'Volumes keep their data.',
+    command: () => ['stack', 'rollback', ...(revision ? [`--to=${revision}`] : []), stack],
+    verb: 'Roll back',
+});

@@ -4,7 +4,7 @@ import { Growth, badge, filterField, table } from './controls.js';
 import { textFilter } from './filter.js';
 import { problems } from './problems.js';
 import { link, remembered } from './route.js';
-import { showsDeploy } from './server.js';
+import { canDeploy } from './server.js';
 import { stackOf } from './states.js';
 import { h } from './view.js';
 import { ago, byName, count } from './words.js';
@@ -59,7 +59,7 @@ export function stacksView() {
                 'div',
                 { class: 'tools' },
                 filterField('part of a name'),
-                showsDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
+                canDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
             ),
             table(
                 'Stacks',

@@ -1,4 +1,5 @@
 /** The terminal section of a task's view. */
+import { cluster } from './cluster.js';
 import { containerSelect } from './pod.js';
 import { can } from './server.js';
 import { h, redraw } from './view.js';
@@ -23,7 +24,8 @@ export class TaskTerminal {
      * @param {any[]} members the init containers and sidecars to offer
      */
     draw(isRunning, members) {
-        if (!can('create exec') || !(isRunning || this.#number)) return null;
+        const isDenied = cluster.services.get(cluster.tasks.get(this.task)?.ServiceID)?.Denied;
+        if (!can('create exec') || isDenied || !(isRunning || this.#number)) return null;
         /** @type {(label: string, number: number) => object} */
         const button = (label, number) => h('button', { key: label, onclick: () => this.#show(number) }, label);
         return h(

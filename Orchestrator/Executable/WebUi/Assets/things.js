@@ -86,11 +86,11 @@ function listView(kind, title, path, columns, nameOf, more) {
 }
 
 /** A plugin supplies the content of a secret with a driver. */
-const rotateButton = (kind, { Spec }) =>
+const rotateButton = (kind, { ID, Spec }) =>
     !Spec.Driver
     && actButton(
         'Rotate',
-        () => rotateFile(kind, Spec.Name, () => editableText(Spec.Data)),
+        () => rotateFile(kind, { ID, Spec }, () => editableText(Spec.Data)),
         'small',
         `Rotate ${Spec.Name}`,
     );

@@ -69,6 +69,7 @@ export const createUser = roleNames => ({
             : null,
     request: (/** @type {Values} */ values) =>
         issue(Users, { Name: values.name.trim(), Roles: [bindingOf(values)], Credential: credentialRequest(values) }),
+    needs: 'Enter a name and a role. A lifetime is a whole number of days.',
     verb: 'Create',
 });
 
@@ -81,6 +82,7 @@ export const issueCredential = user => ({
         hasValidLifetime(values) ? ['user', 'issue', ...credentialFlags(values), user.Name] : null,
     request: (/** @type {Values} */ values) =>
         issue(`${Users}/${encodeURIComponent(user.Name)}/credentials`, credentialRequest(values)),
+    needs: 'A lifetime is a whole number of days.',
     verb: 'Issue',
 });
 
@@ -94,6 +96,7 @@ export const addRole = (user, roleNames) => ({
     fields: roleFields(roleNames),
     command: (/** @type {Values} */ values) =>
         values.role.trim() ? ['user', 'update', `--role-add=${bindingOf(values)}`, user.Name] : null,
+    needs: 'Enter a role.',
     verb: 'Add',
 });
 

@@ -1,4 +1,5 @@
 /** The dialogs that back up and restore a volume. */
+import { serviceNamed } from './cluster.js';
 import { h } from './view.js';
 import { ago, fullMoment } from './words.js';
 
@@ -51,7 +52,8 @@ export function restore(volume, target, snapshot) {
     const note = noteOf(snapshot);
     return {
         title: `Restore ${volume.Name}`,
-        permission: ['update volume-backup', 'update volume'],
+        permission: ['update volume-backup', 'update volume', ...(snapshot.Kind === 'dump' ? ['create exec'] : [])],
+        services: tasks.map(task => serviceNamed(task.slice(0, task.lastIndexOf('.')))),
         details: () => [
             h(
                 'p',

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Access;
@@ -16,12 +17,13 @@ internal sealed class UserEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet(Path, ListAsync).Requires(Verb.Read, "user");
-        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "user");
+        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "user").AllowsDryRun();
         routes.MapGet($"{Path}/{{name}}", InspectAsync).Requires(Verb.Read, "user");
-        routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "user");
-        routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "user");
-        routes.MapPost($"{Path}/{{name}}/credentials", IssueAsync).Requires(Verb.Update, "user");
-        routes.MapDelete($"{Path}/{{name}}/credentials/{{id}}", RevokeAsync).Requires(Verb.Update, "user");
+        routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "user").AllowsDryRun();
+        routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "user").AllowsDryRun();
+        routes.MapPost($"{Path}/{{name}}/credentials", IssueAsync).Requires(Verb.Update, "user").AllowsDryRun();
+        routes.MapDelete($"{Path}/{{name}}/credentials/{{id}}", RevokeAsync).Requires(Verb.Update, "user")
+            .AllowsDryRun();
     }
 
     /// <summary>By name only: a mistyped name must not match the beginning of another user's id.</summary>

@@ -4,6 +4,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Leader.Backups;
 
@@ -28,7 +29,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
-        routes.MapPost($"{Volumes}/{{name}}/restore", Named(RestoreAsync)).Requires(Verb.Update, Kind);
+        routes.MapPost($"{Volumes}/{{name}}/restore", Named(RestoreAsync)).Requires(Verb.Update, Kind).AllowsDryRun();
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
         Map(routes, "/swarmnet/v1/cluster-backup", _ => new(Verb.Create, "backup"));
     }
@@ -39,7 +40,8 @@ internal sealed class BackupEndpoints(ApiContext context)
         routes.MapPost(path, Named(SetPolicyAsync)).WithMetadata(permission(Verb.Update));
         routes.MapDelete(path, Named(RemovePolicyAsync)).WithMetadata(permission(Verb.Delete));
         routes.MapGet($"{path}/runs", Named(ListRunsAsync)).WithMetadata(permission(Verb.Read));
-        routes.MapPost($"{path}/runs", Named(Start(acceptsData: false))).WithMetadata(permission(Verb.Create));
+        routes.MapPost($"{path}/runs", Named(Start(acceptsData: false))).WithMetadata(permission(Verb.Create))
+            .AllowsDryRun();
         // Confirms that replaced data supersedes the older snapshots, and that a vanished repository may be created.
         routes.MapPost($"{path}/accept", Named(Start(acceptsData: true))).WithMetadata(permission(Verb.Create));
         routes.MapPost($"{path}/cancel", Named(CancelAsync)).WithMetadata(permission(Verb.Update));

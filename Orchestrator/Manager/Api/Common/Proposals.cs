@@ -20,14 +20,8 @@ internal static class Proposals
     private const int ContendedAttempts = 1000;
 
     public static Task<Applied> ProposeAsync(
-        this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
-    {
-        var transaction = Transaction.Of(changes) with { At = manager.Time.GetUtcNow() };
-        // A dry run must not appear in the metrics and traces of commits.
-        return manager.IsDryRun
-            ? manager.Proposer.ProposeAsync(transaction.ToCommand(), ct).AsTask()
-            : ProposeToLogAsync(manager, transaction, ct);
-    }
+        this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct) =>
+        ProposeAsync(manager, Transaction.Of(changes) with { At = manager.Time.GetUtcNow() }, ct);
 
     /// <summary>For changes that have already passed admission on a scratch copy of the state.</summary>
     public static async Task<bool> TryProposeAsync(
@@ -35,7 +29,7 @@ internal static class Proposals
     {
         manager.Audit?.OnCommit(hasChanged: false);
         return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
-            || (await ProposeToLogAsync(manager, transaction, ct)).Accepted;
+            || (await ProposeAsync(manager, transaction, ct)).Accepted;
     }
 
     /// <summary>Recomputes the changes from the latest state and retries until they are accepted.</summary>
@@ -114,6 +108,12 @@ internal static class Proposals
         }
         throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
     }
+
+    /// <summary>A dry run must not appear in the metrics and traces of commits.</summary>
+    private static Task<Applied> ProposeAsync(ManagerContext manager, Transaction transaction, CancellationToken ct) =>
+        manager.IsDryRun
+            ? manager.Proposer.ProposeAsync(transaction.ToCommand(), ct).AsTask()
+            : ProposeToLogAsync(manager, transaction, ct);
 
     private static async Task<Applied> ProposeToLogAsync(
         ManagerContext manager, Transaction transaction, CancellationToken ct)

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Events;
@@ -21,6 +22,13 @@ internal sealed class WatchEndpoint(ApiContext context)
     /// <summary>The number of idle intervals between keep-alives: 15 s.</summary>
     private const int KeepAliveTicks = 75;
 
+    /// <summary>The permissions whose operations also need control of the service.</summary>
+    private static readonly Permission[] Controls =
+    [
+        new(Verb.Update, "service"), new(Verb.Delete, "service"), new(Verb.Rollback, "service"),
+        new(Verb.Create, "exec"), new(Verb.Update, "secret"), new(Verb.Update, "config"), new(Verb.Update, "volume"),
+    ];
+
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
         "/swarmnet/v1/watch", http => context.WhileManagerAsync(http, (manager, ct) => FollowAsync(http, manager, ct)))
         .Requires(Verb.Read, "overview");
@@ -31,9 +39,8 @@ internal sealed class WatchEndpoint(ApiContext context)
         await Respond.BeginAsync(http, "text/event-stream");
         using var timer = new PeriodicTimer(Interval, manager.Time);
         var (state, raft) = (manager.State, manager.Group.Status);
-        await SendAsync(
-            http, WatchMapper.Snapshot(state, Mapper(state, raft), manager.Caller, manager.Time.GetUtcNow()),
-            manager.Time);
+        var snapshot = WatchMapper.Snapshot(state, Mapper(state, raft), manager.Caller, manager.Time.GetUtcNow());
+        await SendAsync(http, WithDenials(manager, state, snapshot), manager.Time);
         var idleTicks = 0;
         while (await timer.WaitForNextTickAsync(ct))
         {
@@ -54,9 +61,18 @@ internal sealed class WatchEndpoint(ApiContext context)
             ];
             var message = WatchMapper.Between(
                 state, latest, keys, Mapper(latest, nextRaft), raftChanged, manager.Caller, manager.Time.GetUtcNow());
-            await SendAsync(http, message, manager.Time);
+            await SendAsync(http, WithDenials(manager, latest, message), manager.Time);
             (state, raft, idleTicks) = (latest, nextRaft, 0);
         }
+    }
+
+    /// <summary>From the check that the operations make, so that the web UI offers none that it would refuse.</summary>
+    private static WatchDto WithDenials(ManagerContext manager, StateSnapshot state, WatchDto message)
+    {
+        if (Controls.Any(manager.Caller.Has))
+            foreach (var service in message.Services ?? [])
+                service.Denied = ServicePrivileges.DenialOf(manager, state, state.Services[service.Id]);
+        return message;
     }
 
     private static bool IsVisibleIn(StateSnapshot state, ChangedKey key) =>

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 
@@ -21,7 +22,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         routes.MapPost("/networks/create", http => new NetworkCreation(http, context).RunAsync())
             .Requires(Verb.Create, "network");
         routes.MapPost("/networks/prune", PruneAsync).Requires(Verb.Prune, "network");
-        routes.MapDelete("/networks/{id}", RemoveAsync).Requires(Verb.Delete, "network");
+        routes.MapDelete("/networks/{id}", RemoveAsync).Requires(Verb.Delete, "network").AllowsDryRun();
         routes.MapPost("/networks/{id}/connect", http => HostNetworks.AttachAsync(http, context, "connect"))
             .Requires(Verb.Update, "network");
         routes.MapPost("/networks/{id}/disconnect", http => HostNetworks.AttachAsync(http, context, "disconnect"))

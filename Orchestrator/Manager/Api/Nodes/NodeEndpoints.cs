@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Nodes;
@@ -14,8 +15,8 @@ internal sealed class NodeEndpoints(ApiContext context)
     {
         routes.MapGet("/nodes", ListAsync).Requires(Verb.Read, "node");
         routes.MapGet("/nodes/{id}", InspectAsync).Requires(Verb.Read, "node");
-        routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node");
-        routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node");
+        routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node").AllowsDryRun();
+        routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node").AllowsDryRun();
         routes.MapGet("/swarmnet/v1/nodes/{id}/removal", CheckRemovalAsync).Requires(Verb.Delete, "node");
         new ReplacementEndpoints(context).Map(routes);
     }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Webhooks;
 
@@ -17,10 +18,10 @@ internal sealed class PluginEndpoints(ApiContext context)
         routes.MapGet(Route, ListAsync).Requires(Verb.Read, "plugin");
         routes.MapGet($"{Route}/{{name}}", InspectAsync).Requires(Verb.Read, "plugin");
         routes.MapPost($"{Route}/{{name}}/enable", http => UpdateAsync(http, enables: true))
-            .Requires(Verb.Update, "plugin");
+            .Requires(Verb.Update, "plugin").AllowsDryRun();
         routes.MapPost($"{Route}/{{name}}/set", http => UpdateAsync(http, enables: false))
-            .Requires(Verb.Update, "plugin");
-        routes.MapPost($"{Route}/{{name}}/disable", DisableAsync).Requires(Verb.Update, "plugin");
+            .Requires(Verb.Update, "plugin").AllowsDryRun();
+        routes.MapPost($"{Route}/{{name}}/disable", DisableAsync).Requires(Verb.Update, "plugin").AllowsDryRun();
     }
 
     private async Task ListAsync(HttpContext http)

@@ -70,7 +70,8 @@ internal sealed class ExplainEndpoints(ApiContext context)
     {
         var volumeRejections = next.Refusals.Where(rejection => rejection.Filter == "volumes");
         foreach (var rejectedNode in volumeRejections.SelectMany(rejection => rejection.Shown))
-            rejectedNode.Remedy = "nothing is needed: tasks run on the node that has their data";
+            (rejectedNode.Remedy, rejectedNode.RemedyArguments) =
+                ("nothing is needed: tasks run on the node that has their data", null);
         if (next.Reason is not null)
             next.Reason = $"no suitable node ({string.Join("; ", next.Refusals.Select(item => item.Summary))})";
     }

@@ -151,6 +151,9 @@ internal static class ExplainMapper
             RejectedNode rejected => dto with
             {
                 Filter = rejected.Filter, Detail = rejected.Detail, Remedy = rejected.Remedy,
+                RemedyArguments = rejected.Remedy.StartsWith("swarmnet ", StringComparison.Ordinal)
+                    ? [.. ShellWords.SplitPosix(rejected.Remedy).Skip(1)]
+                    : null,
             },
             _ => throw new InvariantException($"unknown verdict: {verdict}"),
         };

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Secrets;
@@ -12,7 +13,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
     {
         var path = $"/{kind.Name}s/{{id}}";
         routes.MapGet($"{path}/versions", ListAsync).Requires(Verb.Read, kind.Name);
-        routes.MapPost($"{path}/versions", AddAsync).Requires(Verb.Update, kind.Name);
+        routes.MapPost($"{path}/versions", AddAsync).Requires(Verb.Update, kind.Name).AllowsDryRun();
         routes.MapPost($"{path}/rollback", RollBackAsync).Requires(Verb.Rollback, kind.Name);
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Secrets;
@@ -11,10 +12,10 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
     {
         var path = $"/{kind.Name}s";
         routes.MapGet(path, ListAsync).Requires(Verb.Read, kind.Name);
-        routes.MapPost($"{path}/create", CreateAsync).Requires(Verb.Create, kind.Name);
+        routes.MapPost($"{path}/create", CreateAsync).Requires(Verb.Create, kind.Name).AllowsDryRun();
         routes.MapGet($"{path}/{{id}}", InspectAsync).Requires(Verb.Read, kind.Name);
         routes.MapPost($"{path}/{{id}}/update", UpdateAsync).Requires(Verb.Update, kind.Name);
-        routes.MapDelete($"{path}/{{id}}", RemoveAsync).Requires(Verb.Delete, kind.Name);
+        routes.MapDelete($"{path}/{{id}}", RemoveAsync).Requires(Verb.Delete, kind.Name).AllowsDryRun();
         if (kind == FileKind.Secret)
             routes.MapGet("/swarmnet/v1/secret-drivers", ListDriversAsync).Requires(Verb.Read, kind.Name);
     }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Safety;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services.Specs;
@@ -18,13 +19,13 @@ internal sealed class RevisionEndpoints(ApiContext context)
     {
         routes.MapGet($"{Service}/revisions", ListAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Service}/changes", PlanAsync).OnlyReads().Requires(Verb.Plan, "service");
-        routes.MapPost($"{Service}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
+        routes.MapPost($"{Service}/rollback", RollBackAsync).Requires(Verb.Rollback, "service").AllowsDryRun();
         routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
             context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
-            .Requires(Verb.Update, "service");
+            .Requires(Verb.Update, "service").AllowsDryRun();
         routes.MapPost($"{Service}/abort", async http => await Respond.WarningsAsync(
             http, await ServiceWrites.AbortAsync(context.RequireManager(http), Target(http), http.RequestAborted)))
-            .Requires(Verb.Update, "service");
+            .Requires(Verb.Update, "service").AllowsDryRun();
         AdmissionEndpoint.Map(routes, context);
     }
 

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
@@ -17,8 +18,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
         routes.MapGet("/services", ListAsync).Requires(Verb.Read, "service");
         routes.MapPost("/services/create", CreateAsync).Requires(Verb.Create, "service");
         routes.MapGet("/services/{id}", InspectAsync).Requires(Verb.Read, "service");
-        routes.MapPost("/services/{id}/update", UpdateAsync).Requires(Verb.Update, "service");
-        routes.MapDelete("/services/{id}", RemoveAsync).Requires(Verb.Delete, "service");
+        routes.MapPost("/services/{id}/update", UpdateAsync).Requires(Verb.Update, "service").AllowsDryRun();
+        routes.MapDelete("/services/{id}", RemoveAsync).Requires(Verb.Delete, "service").AllowsDryRun();
     }
 
     private async Task ListAsync(HttpContext http)

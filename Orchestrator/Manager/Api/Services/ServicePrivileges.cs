@@ -89,6 +89,20 @@ internal static class ServicePrivileges
             TransitiveAccess.SharedServicesOf(state, other).Concat(TransitiveAccess.DependentServicesOf(state, other));
     }
 
+    /// <returns>the message of <see cref="RequireControl"/>; null if the caller may control the service</returns>
+    public static string? DenialOf(ManagerContext manager, StateSnapshot state, Service service)
+    {
+        try
+        {
+            RequireControl(manager, state, service);
+            return null;
+        }
+        catch (ApiException e)
+        {
+            return e.Message;
+        }
+    }
+
     private static void RequireSpecPermissions(
         ManagerContext manager, StateSnapshot state, ServiceSpec spec, string subject)
     {

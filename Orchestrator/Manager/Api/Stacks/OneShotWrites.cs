@@ -35,14 +35,14 @@ internal static class OneShotWrites
         CancellationToken ct)
     {
         // The first one-shot may be created before the write commits, so a cluster without any takes no shortcut.
-        if (manager.IsDryRun)
+        if (manager is { IsDryRun: true, IsWholeRequest: false })
         {
             await write(manager); // a deployment stages its own plan, after all of its writes
             return [];
         }
         for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
-            var dryRun = new DryRunCluster(manager, isSubmission: true);
+            var dryRun = new DryRunCluster(manager, isSubmission: !manager.IsDryRun);
             await write(dryRun.Manager);
             var plan = await StageAsync(dryRun, manager.Namespace, releaseOf(dryRun.Manager.State), ct);
             var transaction = dryRun.Writes;

@@ -165,6 +165,8 @@ internal sealed class StackEndpoints(ApiContext context)
         var state = WithSyncedHistory(manager, stack);
         var revision = RequireRevision(state, stack, http.Number("to", "revision"));
         var plan = await RollbackOrder.RunAsync(new(manager, stack, false), _ => revision, http.RequestAborted);
+        if (StackRevisionMapper.StatusOf(new(state, stack), revision) == "failed")
+            plan.Warnings = [$"the deployment of revision {revision.Number} failed", .. plan.Warnings];
         await Respond.JsonAsync(
             http, StackRevisionMapper.WithFields(plan, state, revision), StackHistoryJson.Wire.StackRollbackDto);
     }

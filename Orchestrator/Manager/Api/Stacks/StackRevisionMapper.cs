@@ -54,7 +54,7 @@ internal static class StackRevisionMapper
         return revision.BuiltImages.IsEmpty || first.Commit?.Id == revision.Commit?.Id ? null : first.Commit;
     }
 
-    private static string StatusOf(StackRevisions history, StackRevision revision) => revision switch
+    public static string StatusOf(StackRevisions history, StackRevision revision) => revision switch
     {
         { IsUnfinished: true } => "unfinished", // a client is still sending its changes
         _ when history.HasFailed(revision) => "failed",

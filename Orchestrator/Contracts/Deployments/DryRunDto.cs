@@ -1,0 +1,16 @@
+namespace Orchestrator.Contracts;
+
+/// <summary>What a request would change. It replaces the response if the path begins with <see cref="Prefix"/>.
+/// </summary>
+public sealed record DryRunDto
+{
+    /// <summary>After the namespace. Not a header or a parameter, which an older manager would ignore.</summary>
+    public const string Prefix = "/dry-run";
+
+    /// <summary>Tells this response from that of a request which changes nothing anyway.</summary>
+    public const string Header = "X-Swarmnet-Dry-Run";
+
+    public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
+
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}

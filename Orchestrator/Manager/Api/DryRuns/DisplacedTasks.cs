@@ -1,0 +1,41 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Api.DryRuns;
+
+/// <summary>The tasks that must leave a node after its change, and whether another node can run them. Pure.</summary>
+internal static class DisplacedTasks
+{
+    public static IEnumerable<StackChangeDto> Of(StateSnapshot before, StateSnapshot after, NodeId id)
+    {
+        var node = after.Node(id);
+        var losesAll = node is null or { Spec.Availability: Availability.Drain };
+        return before.TasksOn(id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()
+                && before.Service(task.ServiceId) is not null
+                && (losesAll || TasksToEvict.UnmetConstraint(after, task) is not null))
+            .Select(task => new StackChangeDto
+            {
+                Kind = "task", Name = Namespaces.Qualify(before.SpecOf(task).Namespace, before.NameOf(task)),
+                Action = StackChangeDto.Remove, Summary = OutcomeOf(before, task, node),
+            })
+            .OrderBy(change => change.Name, StringComparer.Ordinal);
+    }
+
+    private static string OutcomeOf(StateSnapshot state, ServiceTask task, Node? changed)
+    {
+        if (task.PinnedNode is not null)
+            return "would stop, because it belongs to this node";
+        var spec = state.SpecOf(task);
+        if (!state.Nodes.Values.Any(node =>
+            node.Id != task.NodeId && node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null))
+            return "cannot move, because no other available node meets its constraints";
+        if (!VolumeFailover.IsPinnedByData(state, task))
+            return "would move to another node";
+        return changed?.Spec.Labels.ContainsKey(LabelNames.MoveVolumes) == true
+            ? "would move to another node, if its data can move"
+            : "cannot move, because its data is on this node";
+    }
+}
