@@ -25,11 +25,11 @@ internal sealed class OfferedActionTests
 
     /// <remarks>A task on a process node needs a permission that only administrators and writable tokens have.</remarks>
     [TestCase("ui", 31)]
-    [TestCase("ui --read-only", 0)]
-    [TestCase("viewer", 0)]
+    [TestCase("ui --read-only", 0, Category = "Long")]
+    [TestCase("viewer", 0, Category = "Long")]
     [TestCase("deployer", 17)]
-    [TestCase("operator", 24)]
-    [TestCase("admin", 41)]
+    [TestCase("operator", 24, Category = "Long")]
+    [TestCase("admin", 41, Category = "Long")]
     public async Task An_action_is_offered_exactly_if_it_is_accepted(string credential, int offered)
     {
         if (Programs.Find("restic") is null || !Environment.IsPrivilegedProcess)

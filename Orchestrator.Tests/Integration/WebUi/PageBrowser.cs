@@ -19,18 +19,25 @@ internal sealed class PageBrowser : IAsyncDisposable
 
     private PageBrowser(IPlaywright driver, IBrowser browser) => (_driver, _browser) = (driver, browser);
 
-    public static async Task<PageBrowser> StartAsync()
+    /// <param name="lab">the browser then runs on its client, and accepts any certificate</param>
+    public static async Task<PageBrowser> StartAsync(Lab? lab = null)
     {
         var name = Environment.GetEnvironmentVariable("SWARMNET_TEST_BROWSER") is { Length: > 0 } named ? named
             : Programs.Find("chromium-headless-shell") ?? "chromium";
         var program = Programs.Find(name);
         if (program is null)
             Assert.Ignore($"needs {name}");
+        if (lab is not null)
+        {
+            var script = $"#!/bin/sh\nexec {string.Join(' ', lab.Command)} client {program} \"$@\"\n";
+            await File.WriteAllTextAsync(program = Path.Combine(lab.Directory, "browser"), script);
+            File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        }
         var driver = await Playwright.CreateAsync();
         Assertions.SetDefaultExpectTimeout(TimeoutMs);
         return new PageBrowser(driver, await driver.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
         {
-            ExecutablePath = program,
+            ExecutablePath = program, Args = lab is null ? [] : ["--ignore-certificate-errors", "--no-proxy-server"],
         }));
     }
 
@@ -58,15 +65,20 @@ internal sealed class PageBrowser : IAsyncDisposable
         return page;
     }
 
-    /// <summary>Asserts that the page fits a phone. Saves screenshots at both widths if <c>SWARMNET_TEST_SCREENSHOTS</c> names a folder.</summary>
+    /// <summary>Asserts that the page fits a phone. Saves light and dark screenshots at both widths if <c>SWARMNET_TEST_SCREENSHOTS</c> names a folder.</summary>
     public static async Task CheckWidthsAsync(IPage page, string name)
     {
         foreach (var (width, height) in new[] { (390, 844), (1400, 900) })
         {
             await page.SetViewportSizeAsync(width, height);
             Assert.That(await page.EvaluateAsync<int>("document.documentElement.scrollWidth"), Is.LessThanOrEqualTo(width), name);
-            if (Environment.GetEnvironmentVariable("SWARMNET_TEST_SCREENSHOTS") is { Length: > 0 } folder)
-                await page.ScreenshotAsync(new() { Path = Path.Combine(folder, $"{name}-{width}.png"), FullPage = true });
+            if (Environment.GetEnvironmentVariable("SWARMNET_TEST_SCREENSHOTS") is not { Length: > 0 } folder)
+                continue;
+            foreach (var scheme in (ColorScheme[])[ColorScheme.Dark, ColorScheme.Light])
+            {
+                await page.EmulateMediaAsync(new() { ColorScheme = scheme });
+                await page.ScreenshotAsync(new() { Path = Path.Combine(folder, $"{name}-{width}-{scheme}.png"), FullPage = true });
+            }
         }
     }
 
