@@ -256,16 +256,28 @@ public sealed class DockerRuntime(
         ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {
         await RequireOwnedAsync(container.ContainerId, ct);
-        await foreach (var line in _logs.ReadAsync(container, options, ct))
+        // To find a time, the engine decodes the whole log. The observation may be from a list, which names no files.
+        var files = options is { Since: not null, Tail: < 0, Follow: false, Stdout: true, Stderr: true }
+            ? container.LogFiles ?? (await InspectAsync(container.ContainerId, ct))?.LogFiles
+            : null;
+        var lines = files is { IsReadable: true }
+            ? ReadFilesAsync(container with { State = ContainerState.Exited }, files, options, new(time), ct)
+            : _logs.ReadAsync(container, options, ct);
+        await foreach (var line in lines)
             yield return line;
     }
 
     /// <summary>A daemon that may not read the engine's folder uses its API.</summary>
     public IAsyncEnumerable<LogLine> FollowLazilyAsync(
-        ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct)
+        ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct) =>
+        container.LogFiles is { IsReadable: true } files
+            ? ReadFilesAsync(container, files, options, changed, ct)
+            : LogsAsync(container, options, ct);
+
+    /// <summary>Follows the log unless the observation says that the container has exited.</summary>
+    private IAsyncEnumerable<LogLine> ReadFilesAsync(
+        ContainerObservation container, JsonLogFiles files, LogOptions options, Signal changed, CancellationToken ct)
     {
-        if (container.LogFiles is not { } files || LibC.access(files.Path, LibC.R_OK) != 0)
-            return LogsAsync(container, options, ct);
         var follower = new JsonLogFollower(files, _fileChanges, IsRunningAsync, time);
         return LineAssembler.JoinAsync(container.TaskId, follower.ReadAsync(container, options.Since, changed, ct));
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Docker.DotNet.Models;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
@@ -9,6 +10,8 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <param name="Count">the most files that the engine keeps</param>
 public sealed record JsonLogFiles(string Path, int Count)
 {
+    internal bool IsReadable => LibC.access(Path, LibC.R_OK) == 0;
+
     /// <returns>null if only the engine can follow the log: it has another driver, or a rotation compresses or
     /// truncates the file</returns>
     internal static JsonLogFiles? Of(ContainerInspectResponse details)
