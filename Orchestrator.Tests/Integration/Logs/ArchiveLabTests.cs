@@ -7,6 +7,29 @@ internal sealed class ArchiveLabTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
+    /// <summary>The engine's own stream silently skips the files that are rotated before it reaches them.</summary>
+    [Test]
+    public async Task A_burst_is_archived_except_for_reported_gaps([Values("json-file", "local")] string driver)
+    {
+        const int Lines = 100_000;
+        await using var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts: 1);
+        (await cluster.RunAsync(
+            "service", "create", "-q", "--no-resolve-image", "--init", "--name", "burst", "--log-driver", driver, "--log-opt", "max-size=2m",
+            "--log-opt", "max-file=3", "busybox:local", "sh", "-c",
+            $"echo 0; until [ -e /go ]; do sleep 0.1; done; seq {Lines} | sed \"s/$/ $(printf %0500d 0)/\"; touch /done; sleep 999")).Succeeded();
+        (await cluster.RunAsync("exec", "burst", "sh", "-c", "touch /go; until [ -e /done ]; do sleep 0.1; done")).Succeeded();
+        (await cluster.RunAsync("service", "rm", "burst")).Succeeded();
+        var log = await Eventually.Get(
+            "the last line", () => cluster.RunAsync("service", "logs", "--raw", "--since", "1h", "burst"),
+            seen => seen.Output.Contains($"\n{Lines} "), Patience);
+        int[] numbers =
+            [.. log.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => int.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture))];
+        var holes = numbers.Zip(numbers.Skip(1)).Count(pair => pair.Second != pair.First + 1);
+        await TestContext.Out.WriteLineAsync($"{numbers.Length} lines, {holes} holes");
+        Assert.That(numbers, Is.Ordered.And.Unique);
+        Assert.That(log.Errors.Split('\n').Count(line => line.Contains("the log was rotated")), Is.AtLeast(holes));
+    }
+
     /// <summary>Hosts 1 to 3 are managers, and host 4 runs the task.</summary>
     [Test]
     public async Task Numbered_lines_survive_kills_a_partition_a_full_disk_and_the_replacement_of_managers()

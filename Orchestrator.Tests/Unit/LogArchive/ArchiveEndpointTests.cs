@@ -127,6 +127,24 @@ public sealed class ArchiveEndpointTests
     }
 
     [Test]
+    public async Task The_name_of_a_removed_node_selects_its_task_whose_end_is_missing()
+    {
+        var task = await _host.AddTaskAsync(_web, 1, TaskState.Running, "node1");
+        await _archive.AddAsync(Block(Source("web", task.Key), 0, _night, "a") with { IsComplete = false });
+        await LogAsync($"{Since}&task=host1");
+        Assert.That(_nodes.Requests, Has.Count.EqualTo(1), "the failure of this request reports the gap");
+    }
+
+    [Test]
+    public async Task A_removed_service_that_has_lost_all_lines_to_the_size_limit_says_so()
+    {
+        await _archive.AddAsync(Block(Source("old", "gonetask2"), 0, _night, new Random(1).GetHexString(3_000_000)));
+        _archive.Store.Limits = ArchiveLimits.Default with { Bytes = 1 << 20 };
+        await _archive.Store.ExpireAsync(_ => default, default);
+        Assert.That(await FramesAsync($"/services/old/logs?stdout=1&{Since}"), Has.Some.Contain("the size limit"));
+    }
+
+    [Test]
     public async Task The_log_of_a_namespace_has_its_running_and_its_removed_services()
     {
         await _archive.AddAsync(

@@ -27,7 +27,8 @@ internal sealed class LogSources(Invocation cli)
             _nodes[node.Id] = NameSearch.NameOf(node);
         foreach (var task in await cli.Api.ListTasksAsync(
             [.. services.Select(service => KeyValuePair.Create("service", service.Id))], ct))
-            _tasks[task.Id] = SourceOf(task);
+            if (_nodes.ContainsKey(task.NodeId ?? "")) // the lines have the name of a node that was removed
+                _tasks[task.Id] = SourceOf(task);
     }
 
     public async ValueTask<LogSource> GetAsync(ParsedLine line, CancellationToken ct)

@@ -48,6 +48,9 @@ internal static class LogView
             return ExitCode.Ok;
         }
         var prefixes = cli.IsOn("--raw") || isTerminal ? null : new LogPrefixes(cli, sources);
+        if (isTerminal && (selection.Grep ?? selection.Regex ?? selection.Until) is not null) // a search needs lines
+            (selection, isTerminal) =
+                (selection with { Container = PodOptions.MainName.Read(services[0].Spec.Labels) }, false);
         if (prefixes is not null)
             await sources.LoadAsync(services, ct);
         await using var stream = await cli.Api.StreamLogsAsync(target, selection, details: prefixes is not null, ct);

@@ -12,7 +12,8 @@ internal enum PassOutcome
 /// <summary>Opens a container's log once, and queues the lines after the saved position for a log sink.</summary>
 /// <remarks>A pass lags when a full queue has made it fall behind. Docker then silently skips the files that were
 /// created and rotated away meanwhile. Only reopening the log at the saved position detects that gap, so a lagging pass
-/// stops once it has read the lines that existed when it began.</remarks>
+/// stops once it has read the lines that existed when it began. So does a pass that a burst may have overtaken.
+/// </remarks>
 /// <param name="inspect">returns null once the container has been removed</param>
 internal sealed class LogPass(
     ContainerObservation container, SinkFeed feed, IContainerRuntime runtime,
@@ -26,6 +27,7 @@ internal sealed class LogPass(
     private readonly CharacterJoiner _utf8Joiner = new();
     private readonly ReaderLag _lag = new(clock);
     private readonly bool _wasRunning = container.State == ContainerState.Running;
+    private bool _skipsFiles;
     private bool _isRemoved; // the log of a removed container cannot be reopened, so the pass reads its open files
 
     /// <summary>If not null, it is set when the container may have stopped, and the log is followed lazily.</summary>
@@ -37,6 +39,7 @@ internal sealed class LogPass(
     {
         using var idle = new Deadline(Timeout.InfiniteTimeSpan, clock, ct);
         var options = new LogOptions { Follow = true, Since = _resumption.Since, IsNearEnd = true };
+        _skipsFiles = runtime.MaySkipLogFiles(container, isLazy: Changed is not null);
         var pieces = Changed is null
             ? runtime.LogsAsync(container, options, idle.Token)
             : runtime.FollowLazilyAsync(container, options, Changed, idle.Token);
@@ -69,7 +72,8 @@ internal sealed class LogPass(
 
     private async ValueTask<bool> MustReopenBeforeAsync(LogLine line, CancellationToken ct)
     {
-        if (!WantsReopen || line.Timestamp <= _lag.OpenedAt)
+        var isSuspect = _skipsFiles && !_isRemoved && _lag.MayFollowSkippedFile(line.Timestamp);
+        if (!(WantsReopen || isSuspect) || line.Timestamp <= _lag.OpenedAt)
             return false;
         _isRemoved = await inspect(ct) is null;
         return !_isRemoved;

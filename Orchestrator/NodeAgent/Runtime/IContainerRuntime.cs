@@ -75,6 +75,9 @@ public interface IContainerRuntime : IAsyncDisposable
         ContainerObservation container, LogOptions options, Signal changed, CancellationToken ct) =>
         LogsAsync(container, options, ct);
 
+    /// <summary>Whether a followed log silently omits a file that was rotated before its reader reached it.</summary>
+    bool MaySkipLogFiles(ContainerObservation container, bool isLazy) => false;
+
     Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct);
 
     /// <summary>

@@ -68,7 +68,7 @@ internal static class ServiceLogs
                 ExitCode.NotFound, $"there is no service or task \"{name}\"", notFound.Where,
                 cli.Has("--since") || cli.Has("--until")
                     ? notFound.Fix
-                    : $"{notFound.Fix} To read the log of a removed one, add --since.".TrimStart());
+                    : $"{notFound.Fix}\nTo read the log of a removed one, add --since.".TrimStart());
         }
     }
 }

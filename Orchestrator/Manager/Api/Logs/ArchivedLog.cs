@@ -38,6 +38,9 @@ internal sealed class ArchivedLog
 
     public bool IsEmpty => _sources.Count == 0;
 
+    /// <summary>The size limit has dropped lines of the requested period, perhaps all.</summary>
+    public bool HasDroppedLines => HasPeriod && _view.Displaced(_options.Since).Any();
+
     /// <summary>The time of the oldest line; null if there is none.</summary>
     public DateTimeOffset? Oldest => _sources.Values.Min(source => (DateTimeOffset?)source.Spans[0].From);
 

@@ -51,7 +51,7 @@ internal sealed class LogEndpoints(ApiContext context)
         var names = services.Select(service => service.Spec.Name).ToHashSet();
         var log = await ReadingAsync(
             http, manager, group => group.Stack == stack || names.Contains(group.Name), _ => true, ct);
-        if (services.Count == 0 && log.Archived.IsEmpty)
+        if (services.Count == 0 && log.Archived is { IsEmpty: true, HasDroppedLines: false })
             throw ApiException.Missing($"nothing found in stack: {stack}");
         await ServicesAsync(http, manager, [.. services.Select(service => service.Id)], log, tty: false, ct);
     }
@@ -92,7 +92,7 @@ internal sealed class LogEndpoints(ApiContext context)
             ? all.Groups.Where(group => group.Name == text)
             : all.Sources.Select(found => found.Source).Where(HasId).Select(source => source.Group)).ToHashSet();
         var log = await ReadingAsync(http, manager, groups.Contains, source => isName || HasId(source), ct);
-        if (log.Archived.IsEmpty)
+        if (log.Archived is { IsEmpty: true, HasDroppedLines: false })
             throw notFound;
         await Response(http, manager, tty: false, log).SendAsync(log.ReadAsync([], ct), ct);
 

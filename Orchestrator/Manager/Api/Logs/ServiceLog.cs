@@ -116,7 +116,9 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
             && _known.Add(task.Key)),
     ];
 
-    private bool IsSelected(ServiceTask task) => Filter.Selects(manager.State, task);
+    /// <summary>Only the archive knows the host name of a node that was removed.</summary>
+    private bool IsSelected(ServiceTask task) =>
+        Filter.Selects(manager.State, task) || reading.Archived.Find(task.Id) is not null;
 
     /// <summary>An init container has a log even if the main container never starts.</summary>
     private bool HasLog(ServiceTask task) => task.NodeId is not null

@@ -274,6 +274,9 @@ public sealed class DockerRuntime(
             ? ReadFilesAsync(container, files, options, changed, ct)
             : LogsAsync(container, options, ct);
 
+    public bool MaySkipLogFiles(ContainerObservation container, bool isLazy) =>
+        !(isLazy && container.LogFiles is { IsReadable: true });
+
     /// <summary>Follows the log unless the observation says that the container has exited.</summary>
     private IAsyncEnumerable<LogLine> ReadFilesAsync(
         ContainerObservation container, JsonLogFiles files, LogOptions options, Signal changed, CancellationToken ct)
