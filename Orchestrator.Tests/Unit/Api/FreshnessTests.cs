@@ -88,6 +88,21 @@ public sealed class FreshnessTests
     }
 
     [Test]
+    public async Task Without_a_quorum_the_problems_name_the_unreachable_managers()
+    {
+        await CreateNodeAsync("node2id");
+        host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");
+        Assert.That((await host.GetAsync("/swarmnet/v1/problems")).Status, Is.EqualTo(500), "an election ends soon");
+
+        var lost = new Manager.Clustering.GroupMember(new("node2id"), "192.0.2.2:2377", IsVoter: true, IsReachable: false, "");
+        host.Group.Status = host.Group.Status with { Members = host.Group.Status.Members.Add(lost), FaultTolerance = -1 };
+        var answer = await host.GetAsync("/swarmnet/v1/problems");
+
+        Assert.That(answer.Status, Is.EqualTo(200), answer.Body);
+        Assert.That(answer.Body, Does.Contain($"unreachable: {host.State.Node(lost.Node)!.Description.Hostname}"));
+    }
+
+    [Test]
     public async Task Without_a_leader_the_doctor_endpoint_responds()
     {
         host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");

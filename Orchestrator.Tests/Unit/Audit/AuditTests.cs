@@ -56,6 +56,19 @@ public sealed class AuditTests
         Assert.That(await SearchAsync(_host.GetAsync, "?until=1", "User"), Is.Empty);
     }
 
+    [TestCase("remove", "delete service|web,delete service|db")]
+    [TestCase("delete%20web", "delete service|web")]
+    [TestCase("service%20RM%20db", "delete service|db")]
+    public async Task A_search_needs_each_word_and_knows_the_names_of_a_removal(string search, string found)
+    {
+        foreach (var name in (string[])["web", "db"])
+        {
+            await _host.CreateServiceAsync(name);
+            Expect(200, await _host.SendAsync("DELETE", $"/services/{name}"));
+        }
+        Assert.That(await SearchAsync(_host.GetAsync, $"?search={search}", "Action", "Target"), Is.EqualTo(found.Split(',')));
+    }
+
     [Test]
     public async Task The_operator_of_a_namespace_reads_only_its_entries()
     {

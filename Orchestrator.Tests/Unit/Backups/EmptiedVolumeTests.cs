@@ -1,3 +1,5 @@
+using Orchestrator.Manager.Problems;
+
 namespace Orchestrator.Tests.Unit.Backups;
 
 /// <summary>All files of a volume are deleted, which does not change its lineage.</summary>
@@ -13,6 +15,17 @@ internal sealed class EmptiedVolumeTests
         Assert.That(rig.BackUp("data").Warning, Does.Contain("has no files").And.Contain("--accept data"));
         Assert.That(rig.RestoreEarlier("data").Refusal, Does.Contain("was emptied"));
         Assert.That(rig.Data, Is.EqualTo("orders"));
+    }
+
+    [Test]
+    public void A_restore_ends_the_warning()
+    {
+        var rig = Saved(keepLast: 1, "data");
+        rig.DeleteFiles("data");
+        rig.BackUp("data");
+        Assert.That(BackupProblems.Of(rig.State, rig.Cluster.Plane.Now).Single().Finding.Summary, Does.Contain("has no files"));
+        rig.RestoreEarlier("data");
+        Assert.That(BackupProblems.Of(rig.State, rig.Cluster.Plane.Now), Is.Empty);
     }
 
     [Test]

@@ -90,6 +90,20 @@ internal sealed class SafeRestoreTests
         Assert.That(Problems, Is.Empty);
     }
 
+    [Test]
+    public void An_unreadable_repository_is_a_problem_if_it_is_that_of_the_policy([Values("/backups", "/typo")] string location)
+    {
+        _rig.Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        _rig.Fails = request => request.Operation == ResticOperation.List;
+        var repository = new BackupRepository { Location = location, PasswordSecret = "restic" };
+        _rig.Restore("data", run => run with { Settings = run.Settings with { Repository = repository } });
+        Assert.That(Problems, Is.EqualTo(location == "/backups" ? ["backup/restore/data"] : Array.Empty<string>()));
+
+        _rig.Fails = _ => false;
+        Load();
+        Assert.That(Problems, Is.Empty);
+    }
+
     /// <summary>After a cluster restore, it would otherwise outrank a newer copy whose node has not connected yet.</summary>
     [Test]
     public void A_failed_load_does_not_make_the_earlier_copy_look_newer()

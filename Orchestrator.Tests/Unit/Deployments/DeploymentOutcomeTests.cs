@@ -5,6 +5,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -748,6 +749,33 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
+    public async Task An_abort_is_in_the_history_and_ends_the_problem([Values] bool wasScaled)
+    {
+        await PauseFailedUpdateAsync();
+        if (wasScaled)
+            await ChangeAsync("service scale -d shop_web=2");
+        Assert.That(RolloutProblems.Of(Plane.State, Plane.Now).Single().Finding.Detail, Does.Contain("is paused"));
+
+        await ChangeAsync("service abort -d shop_web");
+
+        Assert.That(RolloutProblems.Of(Plane.State, Plane.Now), Is.Empty);
+        Assert.That(await HistoryAsync(), Does.Match(@"\d \* .* external +.*web:2.*web:1"));
+    }
+
+    [Test]
+    public async Task Scaling_during_a_paused_update_is_not_listed_as_failed()
+    {
+        await PauseFailedUpdateAsync();
+        await ChangeAsync("service scale -d shop_web=2");
+        Assert.That(await HistoryAsync(), Does.Match(@"(?s)3 \* [^\n]* external .*\n2 [^\n]* failed "));
+        Assert.That(new StackRevisions(State, "shop").DefaultRollbackTarget, Is.EqualTo(1));
+
+        _crashing.Add("web:3");
+        await ChangeAsync("service update -d --no-resolve-image --image web:3 shop_web");
+        Assert.That(await HistoryAsync(), Does.Match(@"4 \* .* failed "));
+    }
+
+    [Test]
     public async Task A_drain_stops_a_database_after_its_dependents()
     {
         await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", """
@@ -781,6 +809,27 @@ public sealed class DeploymentOutcomeTests
         Plane.ChangeNode("c", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
         Run(90);
         Assert.That(_commands.Cluster.NodesOf(_commands.IdOf("web")), Is.Empty);
+    }
+
+    private async Task<string> HistoryAsync() => (await _commands.RunAsync("stack history shop")).Out;
+
+    private async Task PauseFailedUpdateAsync()
+    {
+        const string Pausing = "deploy: {update_config: {failure_action: pause}}";
+        await DeployAsync($"web: {{image: 'web:1', {Pausing}}}");
+        Run(10);
+        _crashing.Add("web:2");
+        await DeployAsync($"web: {{image: 'web:2', {Pausing}}}");
+        Run(30);
+    }
+
+    /// <summary>Runs a command outside a deployment, and records its change as the leader would.</summary>
+    private async Task ChangeAsync(string line)
+    {
+        await _commands.SucceedAsync(line);
+        if (StackHistorySync.RecordChanges(new(State, Plane.Now, Plane.Ids), "shop") is { IsEmpty: false } changes)
+            Plane.Apply([.. changes]);
+        Run(60);
     }
 
     private async Task FailSecondMigrationAsync(Func<int, string> version)

@@ -77,6 +77,13 @@ public sealed class ArchiveEndpointTests
     }
 
     [Test]
+    public async Task The_search_ignores_colour_codes([Values(0, 3)] int archived, [Values("grep", "regex")] string search)
+    {
+        await RunAsync(archived, "\e[1;31merror\e[0m: disk full", "error: other", "unfinished \e[");
+        Assert.That(await LogAsync($"{search}=error:%20disk"), Is.EqualTo(["1:\e[1;31merror\e[0m: disk full"]));
+    }
+
+    [Test]
     public async Task The_tail_counts_for_each_task()
     {
         await _archive.AddAsync(Block(Gone, 0, _night, "a", "b"));

@@ -57,11 +57,12 @@ public sealed class LogEndpointTests
         Assert.That(answer.Message, Does.EndWith("ID prefix: 7"));
     }
 
-    [Test]
-    public async Task An_invalid_regex_is_rejected_with_the_offset()
+    [TestCase("a(", "insufficient closing parentheses after 'a('")]
+    [TestCase("a(?=b)", "lookarounds, backreferences, atomic groups and very large repetitions are not supported")]
+    public async Task An_invalid_regex_is_rejected_with_the_reason(string pattern, string reason)
     {
-        var answer = await host.GetAsync("/services/web/logs?stdout=1&regex=a(");
-        Assert.That((answer.Status, answer.Message), Is.EqualTo((400, "regex: Invalid pattern 'a(' at offset 2. Not enough )'s.")));
+        var answer = await host.GetAsync($"/services/web/logs?stdout=1&regex={Uri.EscapeDataString(pattern)}");
+        Assert.That((answer.Status, answer.Message), Is.EqualTo((400, $"regex: {reason}")));
     }
 
     [Test]

@@ -144,6 +144,33 @@ public sealed class ProblemTests
     }
 
     [Test]
+    public void A_missing_dependency_is_a_problem_at_once()
+    {
+        _plane.AddService("web", 1, spec => spec with { Labels = spec.Labels.Add(ServiceOptions.DependsOn.Label, "db") });
+        Pass(2);
+        Assert.That(Ids, Is.EqualTo(["service/web"]));
+        Assert.That(List().Single().Finding, Has.Property("Detail").EndsWith("service db, which does not exist")
+            .And.Property("Fix").StartsWith("create service db"));
+
+        _plane.AddService("db", 1);
+        Pass(1, runsAgents: false);
+        Assert.That(Ids, Is.Empty, "waiting for a dependency that starts is normal");
+    }
+
+    [Test]
+    public void A_global_service_without_a_node_names_the_constraint_and_the_fix()
+    {
+        _plane.AddService("edge", 0, spec => spec with
+        {
+            Mode = new() { Kind = ModeKind.Global },
+            Template = spec.Template with { Placement = new() { Constraints = ["node.labels.edge==true"] } },
+        });
+        Pass(1);
+        Assert.That(List().Single().Finding, Has.Property("Detail").Contains("node.labels.edge==true")
+            .And.Property("Fix").Contains("--label-add edge=true"));
+    }
+
+    [Test]
     public void A_global_service_without_a_node_is_a_problem()
     {
         _plane.AddService("edge", 0, spec => spec with

@@ -44,6 +44,23 @@ public sealed class FileVersionEndpointTests
     }
 
     [Test]
+    public async Task A_version_is_in_use_while_a_task_of_an_earlier_revision_starts_or_runs(
+        [Values(TaskState.Starting, TaskState.Running)] TaskState state)
+    {
+        var id = await CreateAsync("secrets", "one");
+        await host.PostAsync("/services/create", $$"""
+            {"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app","Secrets":[
+              {"SecretID":"{{id}}","SecretName":"db","File":{"Name":"db","UID":"0","GID":"0"} }]} } }
+            """);
+        await host.AddTaskAsync(host.State.ServiceNamed("web")!, 1, state, FakeNode.Id.Value);
+        await AddAsync("secrets", "two", 201);
+
+        var old = (await host.GetAsync("/secrets/db/versions")).Json[1]!;
+
+        Assert.That(((int)old["Running"]!, old["OutdatedServices"]?.ToJsonString()), Is.EqualTo((1, """["web"]""")));
+    }
+
+    [Test]
     public async Task A_rollback_is_a_new_version_with_older_data()
     {
         await CreateAsync("configs", "one");

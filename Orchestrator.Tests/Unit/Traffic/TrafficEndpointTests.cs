@@ -57,6 +57,16 @@ public sealed class TrafficEndpointTests
     }
 
     [Test]
+    public async Task The_rates_come_with_the_shortest_window_of_a_node()
+    {
+        var web = await CreateAsync("web");
+        Script((node, _, stream) => ScriptedNodes.SendAsync(stream, node.Value == "c"
+            ? new NodeTraffic()
+            : new NodeTraffic { Window = TimeSpan.FromSeconds(node.Value == "a" ? 30 : 2), Requests = [Row(web, "gateway")] }));
+        Assert.That((double?)(await _host.GetAsync("/swarmnet/v1/traffic")).Json["WindowSeconds"], Is.EqualTo(2));
+    }
+
+    [Test]
     public async Task A_team_sees_no_name_of_another_namespace()
     {
         await _host.CreateNamespaceAsync("shop");

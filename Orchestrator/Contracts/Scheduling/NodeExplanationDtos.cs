@@ -10,6 +10,9 @@ public sealed record NodeExplanationDto
 
     public string State { get; set; } = "";
 
+    /// <summary>When the node entered its state; absent if that is unknown.</summary>
+    public DateTimeOffset? Since { get; set; }
+
     public string Availability { get; set; } = "";
 
     /// <summary>Null if it has none.</summary>

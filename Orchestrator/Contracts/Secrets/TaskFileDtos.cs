@@ -137,13 +137,16 @@ public sealed record FileVersionDto
     /// <summary>The name currently refers to this version.</summary>
     public bool Current { get; set; }
 
-    /// <summary>The number of tasks that run with this version, including those about to be replaced.</summary>
+    /// <summary>The number of tasks that run with this version, including starting and stopping ones.</summary>
     public int Running { get; set; }
 
     /// <summary>The stack that deploys it; absent if there is none.</summary>
     public string? Stack { get; set; }
 
     public IReadOnlyList<FileUserDto> Services { get; set; } = [];
+
+    /// <summary>The services that no longer refer to it, but still have tasks that use it; absent if none.</summary>
+    public IReadOnlyList<string>? OutdatedServices { get; set; }
 }
 
 /// <summary>A service that refers to a version of a secret or config.</summary>

@@ -133,6 +133,10 @@ public sealed record ServiceStatusDto
     public ulong DesiredTasks { get; set; }
 
     public ulong CompletedTasks { get; set; }
+
+    /// <summary>The images of running tasks that differ from the spec's, as after a failed update; absent if none.
+    /// </summary>
+    public IReadOnlyList<string>? EarlierImages { get; set; }
 }
 
 public sealed record JobStatusDto

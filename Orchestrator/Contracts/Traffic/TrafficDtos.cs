@@ -6,6 +6,10 @@ public sealed record TrafficDto
     /// <summary>Every service with a domain or an HTTP port.</summary>
     public IReadOnlyList<ServiceTrafficDto> Services { get; set; } = [];
 
+    /// <summary>The shortest time that a node's rates cover. It grows from 1 to 30 while a client polls. Absent if no
+    /// node has counters.</summary>
+    public double? WindowSeconds { get; set; }
+
     /// <summary>Names the nodes whose traffic is missing.</summary>
     public IReadOnlyList<string> Warnings { get; set; } = [];
 }

@@ -128,7 +128,7 @@ public sealed record VolumeCopyDto
 
     public string? Warning { get; set; }
 
-    /// <summary>Recovery advice if the copy is not stale, but is missing or on a down or removed node.</summary>
+    /// <summary>What to do with a copy that is stale, missing, or on a down or removed node.</summary>
     public string? Advice { get; set; }
 
     /// <summary>Set if the node is outdated, and so may let <c>docker run -v</c> mount a stale copy.</summary>

@@ -7,6 +7,9 @@ public sealed record PageTokenRequestDto
     public long Seconds { get; set; }
 
     public bool LooksOnly { get; set; } // read-only access
+
+    /// <summary>The login name on the client's host, for the history. Ignored for an authenticated user.</summary>
+    public string? ClientLogin { get; set; }
 }
 
 /// <summary>A web UI login token.</summary>
@@ -85,6 +88,9 @@ public sealed record WatchDto
 
     /// <summary>Whether this is a full snapshot, which replaces all earlier messages.</summary>
     public bool Whole { get; set; }
+
+    /// <summary>True while the manager has no quorum, so that its state may be outdated; otherwise absent.</summary>
+    public bool? LacksQuorum { get; set; }
 
     public IReadOnlyList<NodeDto>? Nodes { get; set; }
 

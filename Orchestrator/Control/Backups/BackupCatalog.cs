@@ -130,9 +130,14 @@ public sealed class BackupCatalog(StateSnapshot state)
             Error: scheduleError.Length > 0
                 ? $"the schedule cannot run: {scheduleError}"
                 : failures.LastOrDefault()?.Error,
-            Warning: lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null,
+            Warning: lastSuccess is { Warning.Length: > 0 } && !IsOutdated(lastSuccess) ? lastSuccess.Warning : null,
             Restore: RestoreStatus.Of(state, this, policy, volume));
     }
+
+    /// <summary>Whether a backup's warning describes data that a restore has since replaced, such as an emptied volume.
+    /// A restore does not bring back a lost repository.</summary>
+    private bool IsOutdated(BackupRun backup) => !backup.IsRepositoryLost && Runs[backup.TargetKey].Any(
+        run => run is { IsRestore: true, Phase: BackupPhase.Succeeded } && run.PhaseStartedAt > backup.PhaseStartedAt);
 
     /// <returns>null without a policy</returns>
     public BackupStatus? StatusOf(string ns, string volume, DateTimeOffset now) =>

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Upgrades;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Applies the result of a restic command to a <see cref="BackupRun"/>, which backs up or restores one volume.
@@ -51,6 +53,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> AfterError(BackupRun updated, string error)
     {
+        if (run is { IsRestore: true, Phase: BackupPhase.Preparing } && state.AllowsNewFields())
+            return _changes.ReleaseAndEnter(BackupPhase.Failed,
+                _changes.Runs.Select(member => member with { Error = error, IsRepositoryUnreadable = true }));
         if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
             return _changes.Fail(error);
         var failed = updated.WithWarning(ReadOnlyLoads.AdviceFor(run))

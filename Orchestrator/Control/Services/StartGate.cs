@@ -36,6 +36,15 @@ public static class StartGate
         return null;
     }
 
+    /// <returns>the name of a service that the tasks wait for, and that does not exist; otherwise null</returns>
+    public static string? MissingDependency(StateSnapshot state, Service service)
+    {
+        var missing = ServiceOptions.DependsOn.Of(service.Spec).Where(dependency => !dependency.IsOptional)
+            .Select(dependency => dependency.Service)
+            .FirstOrDefault(name => state.In(service.Namespace).ResolveService(name) is null);
+        return missing is null || RestartGate.IsRestart(state, service) ? null : missing;
+    }
+
     private static string? ReasonToWaitFor(
         StateSnapshot state, Service service, Service other, StartCondition condition)
     {

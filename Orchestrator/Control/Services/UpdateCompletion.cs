@@ -88,16 +88,18 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
                 $"{done}, but was not verified: the namespace's quota allows no task", UpdateReason.Unverified);
         // Only an automatic rollback and "service abort" clear PreviousRevision, and an abort has the reason Requested.
         var isAutomaticRollback = service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
+        // Without its reason, a completed abort would look like the automatic rollback of a failed update.
+        var reason = service.PreviousRevision is null && !isAutomaticRollback ? status.Reason : UpdateReason.None;
         if (failed.Length > 0 && !isAutomaticRollback)
         {
             var error = progress.Failures.ErrorSuffix(progress.Failures.LastFailed(failed));
-            return status.WithMessage($"{done}, but {failed.Length} of its tasks failed, the last one{error}");
+            return status.WithMessage($"{done}, but {failed.Length} of its tasks failed, the last one{error}", reason);
         }
         if (status.Reason == UpdateReason.CanaryPromoted) // keep the result of the canary analysis
             return status.WithMessage($"{done}: {status.Message}", UpdateReason.CanaryPromoted);
         if (isAutomaticRollback) // keep the explanation of why the update failed
             return status.WithMessage($"{done}: {status.Message}");
-        return status.WithMessage(done + DescribeKeptTasks());
+        return status.WithMessage(done + DescribeKeptTasks(), reason);
     }
 
     /// <summary>A global service's old task is replaced only once its node accepts new tasks again.</summary>

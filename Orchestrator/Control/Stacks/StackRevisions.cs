@@ -1,4 +1,5 @@
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Serialization;
 
@@ -43,6 +44,20 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public bool HasFailed(StackRevision revision) =>
         revision.HasFailed || (Untracked.HasOpenOutcome(revision) && Untracked.HasFailedUpdate(revision));
 
+    /// <summary>Whether an external revision has merely inherited a failure, as by scaling during a paused update. It
+    /// has only task templates of the failed revision before it, or of the last successful one.</summary>
+    public bool OnlyInheritsFailure(StackRevision revision)
+    {
+        var earlier = All.TakeWhile(other => other.Number < revision.Number).ToList();
+        if (revision is not { IsExternal: true, Deployment: { } deployment }
+            || earlier is not [.., { HasFailed: true } failed])
+            return false;
+        var known = failed.Services.AddRange(earlier.FindLast(other => other.HasSucceeded)?.Services ?? [])
+            .ToLookup(service => service.Spec.Name, service => service.Spec);
+        return revision.Services.Select(service => service.Spec).Where(spec => deployment.Services.Contains(spec.Name))
+            .All(spec => known[spec.Name].Any(old => TemplateIdentity.AreSameVersion(old, spec)));
+    }
+
     /// <summary>Whether a client is still sending the changes of the service's stack one by one.</summary>
     public static bool IsUnfinished(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } name
         && new StackRevisions(state.In(service.Namespace), name).Unfinished is not null;
@@ -86,7 +101,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         [.. Finished.Select(revision => Untracked.WithFailureMarked(revision, now))];
 
     /// <summary>Whether the stack differs from its last finished revision. Objects that are about to be pruned,
-    /// automatic rollbacks and the removal of expired jobs do not count.</summary>
+    /// automatic rollbacks and the removal of expired jobs do not count. An abort is a user's change.</summary>
     internal bool HasUnrecordedChanges()
     {
         var last = Finished.LastOrDefault() ?? new() { Stack = stack };
@@ -97,9 +112,9 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         StackRevision WithoutIgnored(StackRevision revision) =>
             revision with { Services = revision.Services.RemoveAll(service => ignored.Contains(service.Spec.Name)) };
 
-        bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
-            ? ServiceOptions.TimeToLive.IsSet(service.Spec)
-            : Untracked.WasRolledBack(service);
+        bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is { } current
+            ? Untracked.WasRolledBack(service) && current.UpdateStatus?.Reason != UpdateReason.Requested
+            : ServiceOptions.TimeToLive.IsSet(service.Spec);
     }
 
     /// <summary>Returns the writes that replace the stored history with these revisions, minus expired ones.</summary>

@@ -25,6 +25,9 @@ public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPr
     /// <summary>The namespace of the request. The caller need not have any permission in it.</summary>
     public string Namespace { get; init; } = Namespaces.Default;
 
+    /// <summary>For a web UI token, its name in histories, which includes its creator; otherwise null.</summary>
+    public string? TokenAuthor { get; init; }
+
     /// <summary>Null unless the caller presented a node certificate.</summary>
     public PeerIdentity? Node { get; init; }
 
@@ -32,7 +35,7 @@ public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPr
 
     /// <param name="ns">null keeps the namespace</param>
     public Caller In(string? ns) =>
-        ns is null || ns == Namespace ? this : new(name, grants) { Namespace = ns };
+        ns is null || ns == Namespace ? this : new(name, grants) { Namespace = ns, TokenAuthor = TokenAuthor };
 
     public bool Has(Permission permission) => Has(permission, Namespace);
 

@@ -44,7 +44,7 @@ public static class ArchiveCodec
     {
         var raw = Decompress(block.Data.Span, block.RawBytes);
         List<ArchiveRecord> records = [];
-        if (raw.AsSpan().IndexOf(required) < 0)
+        if (raw.AsSpan().IndexOf(required) < 0 && !TerminalCodes.MayOccurIn(raw)) // a code may split the text
             return records;
         var reader = new MessagePackReader(raw.AsMemory());
         try

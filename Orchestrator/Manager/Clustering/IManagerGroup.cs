@@ -21,6 +21,8 @@ public sealed record GroupStatus
     /// <summary>How many more voters may fail; negative when quorum is already lost.</summary>
     public int FaultTolerance { get; init; }
 
+    internal bool LacksQuorum => FaultTolerance < 0;
+
     internal int Voters => Members.Count(member => member.IsVoter);
 
     internal int ReachableVoters => Members.Count(member => member is { IsVoter: true, IsReachable: true });

@@ -13,20 +13,23 @@ internal static class BackupProblems
     public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now)
     {
         var catalog = new BackupCatalog(state);
-        var restoreProblems = catalog.Runs.Select(runs => OfRestore([.. runs], now)).OfType<Problem>();
+        var restoreProblems = catalog.Runs.Select(runs => OfRestore(catalog, [.. runs], now)).OfType<Problem>();
         var repositoryProblems = RepositoryChecks.All(state).Select(OfRepository).OfType<Problem>();
         return OfPolicies(state, catalog, now).Concat(restoreProblems).Concat(repositoryProblems)
             .Concat(PasswordProblems.Of(state));
     }
 
     /// <param name="runs">the backups and restores of one volume, oldest first</param>
-    private static Problem? OfRestore(BackupRun[] runs, DateTimeOffset now)
+    private static Problem? OfRestore(BackupCatalog catalog, BackupRun[] runs, DateTimeOffset now)
     {
         // A successful restore resolves earlier failures, as does a backup in which the user accepts the current data.
         var unresolved = runs.Reverse()
             .TakeWhile(run => !(run.Phase == BackupPhase.Succeeded && (run.IsRestore || run.AcceptsData)))
             .Where(run => run.IsFirstInGroup) // volumes that are restored together count once
-            .Where(run => run.FailedIn > BackupPhase.Preparing) // a run that fails in preparation was only rejected
+            // Other failures in the preparation only reject the request, as for a mistyped repository.
+            .Where(run => run.FailedIn > BackupPhase.Preparing || (run.IsRepositoryUnreadable
+                && catalog.PolicyOf(run.Namespace, run.Volume)?.Settings.Repository.Location
+                    == run.Settings.Repository.Location))
             .ToList();
         // A failed import into the running database has changed its data, so that problem does not expire.
         var partialImport = unresolved.Find(
@@ -36,13 +39,13 @@ internal static class BackupProblems
         if (failed is null)
             return null;
         var arguments = BackupCatalog.Arguments(failed.Namespace, failed.Volume);
-        var sourceFlag = failed.RestoresOwnSnapshot
-            ? $"--snapshot {failed.Snapshot[..8]}"
-            : $"--from {ShellWords.Quote(failed.QualifiedSource)}";
+        var sourceFlag = failed is { RestoresOwnSnapshot: true, Snapshot: { Length: > 0 } snapshot }
+            ? $"--snapshot {snapshot[..Math.Min(8, snapshot.Length)]} "
+            : BackupCatalog.SourceFlag(failed);
         var finding = new Finding(Severity.Warn, Check,
             $"the restore of {BackupCatalog.Describe(failed.Namespace, failed.Volume)} failed: {failed.Error}",
             partialImport is null ? "the backup may be unusable" : "the volume may have only a part of the dump",
-            $"fix the cause, and run swarmnet volume restore {sourceFlag} {arguments}"
+            $"fix the cause, and run swarmnet volume restore {sourceFlag}{arguments}"
             + (partialImport is { Note.Length: > 0 } ? $"; or, {partialImport.Note}" : ""));
         var subject = $"restore/{Namespaces.Qualify(failed.Namespace, failed.Volume)}";
         return new Problem(ProblemKind.Backup, subject, finding)

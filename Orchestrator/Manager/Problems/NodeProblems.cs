@@ -9,7 +9,7 @@ internal static class NodeProblems
 
     public static IEnumerable<Problem> Of(StateSnapshot state, GroupStatus group)
     {
-        if (group.FaultTolerance < 0) // Raft has lost its quorum
+        if (group.LacksQuorum)
             yield return OfQuorum(state, group);
         var usesNetworks = UsesNetworks(state);
         foreach (var node in state.Nodes.Values)

@@ -56,13 +56,17 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private bool IsFailing(ServiceTask task) => CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task));
 
-    private static Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
+    private Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
             || tasks.Any(task => task.IsDesiredToRun() || VolumeLocks.EvictedByLock(task)))
             return null;
+        var rejection = RejectionOf(service, service.TemplateRevision, task: null);
         var finding = new Finding(Severity.Warn, Check, $"service {NameOf(service)} runs on no node",
-            "no available node meets its requirements", ExplainHint(service));
+            "no available node meets its requirements"
+            + (rejection is null ? ""
+                : $"; {rejection.Node.Description.Hostname}: {SanitizedText.Of(rejection.Detail)}"),
+            RemedyOf(service, rejection));
         return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = true };
     }
 
@@ -149,7 +153,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return true;
         if (WaitsForVolumeOperation(task))
             return false;
-        if (AwaitedServerOf(task) is not null)
+        if (AwaitedServerOf(task) is not null || MissingDependencyOf(task) is not null)
             return true;
         if (state.IsUnscheduled(task) && task.Status.Error.Length > 0)
             return true; // the scheduler has found no node
@@ -157,6 +161,11 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return true; // the program exits with code 0, and is restarted
         return IsPastStartup(task);
     }
+
+    private string? MissingDependencyOf(ServiceTask task) =>
+        task.Desired == TaskState.Ready && state.Service(task.ServiceId) is { } service
+            ? StartGate.MissingDependency(state, service)
+            : null;
 
     /// <returns>the task or its predecessor, if that may still run a database on a node that is down</returns>
     private ServiceTask? AwaitedServerOf(ServiceTask task)
@@ -248,16 +257,25 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (Restarts.IsFinal(state, task))
             return $"{ExplainHint(service)}; to start it again, run swarmnet service update --force "
                 + ArgumentsOf(service);
-        if (!state.IsUnscheduled(task) || _explained++ >= MaxExplained)
-            return DebugHint(service);
+        if (MissingDependencyOf(task) is { } missing)
+            return $"create service {missing}, or correct the dependencies of {NameOf(service)}";
+        return state.IsUnscheduled(task) && _explained < MaxExplained
+            ? RemedyOf(service, RejectionOf(service, task.Revision, task))
+            : DebugHint(service);
+    }
+
+    private static string RemedyOf(Service service, RejectedNode? rejection) => rejection is null
+        ? ExplainHint(service)
+        : $"for node {rejection.Node.Description.Hostname}, {rejection.Remedy}; {ExplainHint(service)}";
+
+    private RejectedNode? RejectionOf(Service service, ulong revision, ServiceTask? task)
+    {
+        if (_explained++ >= MaxExplained || state.Revision(service.Id, revision) is not { } stored)
+            return null;
         _explainer ??= new Explainer(state, now);
-        var rejections = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Rejections;
         // Prefer the reason why the volume's node was rejected. The other nodes merely lack the volume.
-        var rejection = rejections.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
-            .FirstOrDefault();
-        return rejection is null
-            ? ExplainHint(service)
-            : $"for node {rejection.Node.Description.Hostname}, {rejection.Remedy}; {ExplainHint(service)}";
+        return _explainer.Explain(stored, task).Rejections.OrderBy(group => group.Filter == "volumes")
+            .SelectMany(group => group.Shown).FirstOrDefault();
     }
 
     private static string ExplainHint(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";

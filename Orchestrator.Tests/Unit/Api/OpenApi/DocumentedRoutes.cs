@@ -351,7 +351,8 @@ internal static class DocumentedRoutes
         },
         new("GET /swarmnet/v1/problems", "listProblems", "List the open problems of the cluster")
         {
-            Description = "`Severity` is `critical` or `warning`. `OpenedAt` is set once the problem was announced.",
+            Description = "`Severity` is `critical` or `warning`. `OpenedAt` is set once the problem was announced. "
+                + "Without a quorum, the list comes from this manager's state, and has a problem of the kind `quorum`.",
             Response = RouteBody.Of(WireJson.Default.IReadOnlyListProblemDto),
         },
         new("GET /swarmnet/v1/features", "getFeatures", "Get the daemon's features and the cluster's log format")

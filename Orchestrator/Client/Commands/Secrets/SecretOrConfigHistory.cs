@@ -29,7 +29,8 @@ internal static class SecretOrConfigHistory
         {
             var number = Numbers.Text(version.Number) + (version.Current ? " *" : "");
             var created = Ages.Ago(version.CreatedAt, cli.Now);
-            var services = version.Services.Select(item => item.Name + (item.Follow == false ? PinnedSuffix : ""));
+            var services = version.Services.Select(item => item.Name + (item.Follow == false ? PinnedSuffix : ""))
+                .Concat((version.OutdatedServices ?? []).Select(name => $"{name} (old tasks)"));
             table.Add(number, created, Numbers.Text(version.Running), string.Join(", ", services));
         }
         table.WriteTo(cli.Out);

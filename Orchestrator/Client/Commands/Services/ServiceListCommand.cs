@@ -25,12 +25,11 @@ internal static class ServiceListCommand
     {
         var inFull = cli.IsOn("--no-trunc");
         var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
-        var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
-        new ListView<ServiceDto>(Columns(inFull, hasUrls, services.Exists(service => service.OneShot is not null)))
+        new ListView<ServiceDto>(Columns(inFull, services))
             .Write(cli, services, service => TextFormat.Id(service.Id, inFull));
     }
 
-    private static Column<ServiceDto>[] Columns(bool inFull, bool hasUrls, bool hasOneShots) =>
+    private static Column<ServiceDto>[] Columns(bool inFull, List<ServiceDto> services) =>
     [
         new("ID", "ID", service => TextFormat.Id(service.Id, inFull)),
         new("Name", "NAME", service => service.Spec.Name ?? ""),
@@ -38,9 +37,13 @@ internal static class ServiceListCommand
         new("Replicas", "REPLICAS", ServiceText.Replicas),
         new("Image", "IMAGE", service => TextFormat.Image(service.Spec.TaskTemplate?.ContainerSpec?.Image, inFull)),
         new("Ports", "PORTS", PortFormat.OfService),
-        new("URLs", "URLS", service => ServiceUrls.Column(service, inFull), IsShown: hasUrls),
-        new("OneShot", "ONE-SHOT", service => service.OneShot?.State ?? "", IsShown: hasOneShots),
-        new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? "", IsShown: false),
+        new("URLs", "URLS", service => ServiceUrls.Column(service, inFull),
+            IsShown: services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0)),
+        new("OneShot", "ONE-SHOT", service => service.OneShot?.State ?? "",
+            IsShown: services.Exists(service => service.OneShot is not null)),
+        // Otherwise the spec's image would seem to run.
+        new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? "",
+            IsShown: services.Exists(service => service.UpdateStatus?.State is "paused" or "rollback_paused")),
         new("CreatedAt", "CREATED AT", service =>
             service.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture), IsShown: false),
     ];

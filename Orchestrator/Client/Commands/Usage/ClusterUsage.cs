@@ -34,6 +34,7 @@ internal sealed class ClusterUsage(IReadOnlyList<NamespaceView> views)
         return new TrafficDto
         {
             Services = [.. parts.SelectMany(part => part.Services)],
+            WindowSeconds = parts.Min(part => part.WindowSeconds),
             Warnings = [.. parts.SelectMany(part => part.Warnings).Distinct()],
         };
     }

@@ -9,6 +9,9 @@ namespace Orchestrator.Client.Commands.Usage;
 /// <summary>Like <c>docker stats</c>, for the whole cluster.</summary>
 internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage usage)
 {
+    /// <summary>In seconds. Nodes measure only while a client polls, so the first rates are samples.</summary>
+    private const int MinReliableWindow = 10;
+
     private const string Nodes = "nodes";
     private const string Services = "services";
     private const string Tasks = "tasks";
@@ -88,6 +91,9 @@ internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage us
             UsageView(traffic).Write(text, rows, cli.Text("--format"));
             _previousSample = sample;
         }
+        if (traffic.WindowSeconds is { } seconds and < MinReliableWindow)
+            (_isLive ? text : cli.Error).WriteLine(
+                $"Note: the request rates cover only the last {Math.Ceiling(seconds):0} s");
         foreach (var warning in traffic.Warnings)
             (_isLive ? text : cli.Error).WriteLine($"Warning: {warning}");
         return text.ToString();

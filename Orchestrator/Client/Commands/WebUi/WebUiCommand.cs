@@ -59,7 +59,8 @@ internal static class WebUiCommand
     {
         var isReadOnly = cli.IsOn("--read-only");
         var seconds = cli.Parse("--for", ParseSeconds) ?? 0;
-        var token = await cli.Api.CreateTokenAsync(new() { Seconds = seconds, LooksOnly = isReadOnly }, ct);
+        var token = await cli.Api.CreateTokenAsync(
+            new() { Seconds = seconds, LooksOnly = isReadOnly, ClientLogin = cli.Context.LoginName() }, ct);
         var url = new Uri(token.Address!);
         var isInteractive = cli.Context.OutIsTerminal && !cli.IsOn("--no-open");
         if (isInteractive && url.IsLoopback && cli.Address.CurrentSsh is not null)

@@ -55,15 +55,33 @@ public sealed record AuditStreamRequest : StreamRequest
 
     [Key(5)] public string Result { get; init; } = "";
 
-    /// <summary>Part of the action, target, request or client address, ignoring case.</summary>
+    /// <summary>Part of the action, target, request or client address, or words of the first two; any case.</summary>
     [Key(6)] public string Text { get; init; } = "";
 
     public bool Matches(AuditEntry entry) => !(entry.Time < Since) && !(entry.Time > Until)
         && Is(User, entry.User) && Is(Namespace, entry.Namespace) && Is(Result, entry.Result)
-        && (Mentions(entry.Action) || Mentions(entry.Target) || Mentions(entry.Request) || Mentions(entry.From));
+        && (Mentions(entry.Action) || Mentions(entry.Target) || Mentions(entry.Request) || Mentions(entry.From)
+            || HasAllWords(entry));
 
     private static bool Is(string wanted, string value) =>
         wanted.Length == 0 || wanted.Equals(value, StringComparison.OrdinalIgnoreCase);
 
     private bool Mentions(string value) => value.Contains(Text, StringComparison.OrdinalIgnoreCase);
+
+    private bool HasAllWords(AuditEntry entry)
+    {
+        foreach (var word in Text.AsSpan().Split(' '))
+            if (!HasWord(entry, Text.AsSpan(word)))
+                return false;
+        return true;
+    }
+
+    /// <summary>Commands and buttons say "rm" and "remove" for the permission "delete".</summary>
+    private static bool HasWord(AuditEntry entry, ReadOnlySpan<char> word)
+    {
+        const StringComparison AnyCase = StringComparison.OrdinalIgnoreCase;
+        var isRemoval = word.Equals("remove", AnyCase) || word.Equals("rm", AnyCase);
+        return (isRemoval && entry.Action.StartsWith("delete ", StringComparison.Ordinal))
+            || entry.Action.AsSpan().Contains(word, AnyCase) || entry.Target.AsSpan().Contains(word, AnyCase);
+    }
 }

@@ -120,6 +120,9 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// <summary>With <see cref="CopiesFiles"/>: host paths and volumes that are read-only during the load.</summary>
     [Key(44)] public ImmutableArray<string> ReadOnlyPaths { get; init; } = [];
 
+    /// <summary>A restore has failed because it could not list the snapshots, as opposed to being rejected.</summary>
+    [Key(45)] public bool IsRepositoryUnreadable { get; init; }
+
     /// <summary>The stored name of the namespace whose snapshots the run reads, and whose secrets open them.</summary>
     public string SourceNamespace => ForeignNamespace.Length > 0 ? Namespaces.ToStored(ForeignNamespace) : Namespace;
 

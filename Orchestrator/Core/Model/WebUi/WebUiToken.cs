@@ -14,5 +14,8 @@ public sealed record WebUiToken : StoreObject
 
     [Key(4)] public bool IsReadOnly { get; init; }
 
+    /// <summary>A user's name, or <c>login NAME</c> as the client stated it; empty if unknown.</summary>
+    [Key(5)] public string Creator { get; init; } = "";
+
     public override string Key => Id;
 }

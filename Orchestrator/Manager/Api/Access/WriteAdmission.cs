@@ -8,6 +8,7 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Access;
@@ -57,11 +58,11 @@ internal static class WriteAdmission
 
     private static ImmutableArray<Change> WithAuthor(Caller caller, StateSnapshot state, ImmutableArray<Change> changes)
     {
-        if (state.Access is null)
+        if (caller.AuthorIn(state) is not { Length: > 0 } author)
             return changes;
         return ImmutableArray.CreateRange(changes, change =>
             change is { BaseVersion: 0, Value: ServiceRevision { Author: "" } revision } // version 0: newly created
-                ? change with { Value = revision with { Author = caller.Name } }
+                ? change with { Value = revision with { Author = author } }
                 : change);
     }
 }

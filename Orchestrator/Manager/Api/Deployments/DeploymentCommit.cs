@@ -126,7 +126,7 @@ internal sealed class DeploymentCommit(DeploymentRun run, DryRunCluster dryRun, 
         {
             Namespace = ns,
             Meta = ObjectMeta.New(context.Now),
-            Author = context.State.Access is null ? "" : run.Manager.Caller.Name,
+            Author = run.Manager.Caller.AuthorIn(context.State),
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             StartedOneShots = oneShots.Started,
             CheckedServices = FirstDeployments.ToStore(context.State, revision),

@@ -19,7 +19,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).SkipsReadBarrier().Requires(Verb.Read, "diagnosis");
-        routes.MapGet("/swarmnet/v1/problems", ListProblemsAsync).Requires(Verb.Read, "service");
+        routes.MapGet("/swarmnet/v1/problems", ListProblemsAsync).ReportsLossOfQuorum().Requires(Verb.Read, "service");
     }
 
     private Task ListProblemsAsync(HttpContext http) => Respond.JsonAsync(

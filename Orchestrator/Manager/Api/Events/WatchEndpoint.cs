@@ -31,7 +31,7 @@ internal sealed class WatchEndpoint(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
         "/swarmnet/v1/watch", http => context.WhileManagerAsync(http, (manager, ct) => FollowAsync(http, manager, ct)))
-        .Requires(Verb.Read, "overview");
+        .ReportsLossOfQuorum().Requires(Verb.Read, "overview");
 
     private async Task FollowAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
@@ -40,7 +40,7 @@ internal sealed class WatchEndpoint(ApiContext context)
         using var timer = new PeriodicTimer(Interval, manager.Time);
         var (state, raft) = (manager.State, manager.Group.Status);
         var snapshot = WatchMapper.Snapshot(state, Mapper(state, raft), manager.Caller, manager.Time.GetUtcNow());
-        await SendAsync(http, WithDenials(manager, state, snapshot), manager.Time);
+        await SendAsync(http, WithDenials(manager, state, snapshot), raft, manager.Time);
         var idleTicks = 0;
         while (await timer.WaitForNextTickAsync(ct))
         {
@@ -61,7 +61,7 @@ internal sealed class WatchEndpoint(ApiContext context)
             ];
             var message = WatchMapper.Between(
                 state, latest, keys, Mapper(latest, nextRaft), raftChanged, manager.Caller, manager.Time.GetUtcNow());
-            await SendAsync(http, WithDenials(manager, latest, message), manager.Time);
+            await SendAsync(http, WithDenials(manager, latest, message), nextRaft, manager.Time);
             (state, raft, idleTicks) = (latest, nextRaft, 0);
         }
     }
@@ -81,8 +81,9 @@ internal sealed class WatchEndpoint(ApiContext context)
     private NodeMapper Mapper(StateSnapshot state, GroupStatus raft) =>
         new(context.TlsInfo.Write(state.Cluster), raft);
 
-    private static async Task SendAsync(HttpContext http, WatchDto message, TimeProvider time)
+    private static async Task SendAsync(HttpContext http, WatchDto message, GroupStatus raft, TimeProvider time)
     {
+        message.LacksQuorum = raft.LacksQuorum ? true : null;
         using var buffer = new PoolingArrayBufferWriter<byte>();
         buffer.Write("data: "u8);
         Respond.Write(buffer, message, WireJson.Default.WatchDto);

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 
 namespace Orchestrator.Manager.Api.Http;
@@ -17,10 +18,15 @@ internal static class ClientPattern
         {
             return new Regex(text, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
         }
-        catch (Exception e) when (e is RegexParseException or NotSupportedException)
+        catch (RegexParseException e)
         {
-            problem = e.Message;
-            return null;
+            var reason = JsonNamingPolicy.SnakeCaseLower.ConvertName(e.Error.ToString()).Replace('_', ' ');
+            problem = $"{reason} after '{text[..Math.Min(e.Offset, text.Length)]}'";
         }
+        catch (NotSupportedException)
+        {
+            problem = "lookarounds, backreferences, atomic groups and very large repetitions are not supported";
+        }
+        return null;
     }
 }

@@ -19,7 +19,7 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
 
     public async Task InvokeAsync(HttpContext http)
     {
-        if (context.Manager is { } manager && NeedsFreshState(http))
+        if (context.Manager is { } manager && NeedsFreshState(http) && !ReportsLossOfQuorum(http, manager))
             await RunBarrierAsync(manager, http.RequestAborted);
         if (context.Manager is { } current && !MigrationBarrier.IsOpen(current.Store.Current) && UsesState(http))
             await AwaitMigrationAsync(http, current);
@@ -56,6 +56,9 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
         UsesState(http) && !AllowsStale(http) && !IsAboutThisHost(http)
         && !http.IsFromUser(); // authentication already ran the barrier
 
+    private static bool ReportsLossOfQuorum(HttpContext http, ManagerContext manager) =>
+        http.GetEndpoint()?.Metadata.GetMetadata<ReportsLossOfQuorum>() is not null && manager.Group.Status.LacksQuorum;
+
     /// <summary>Tools that watch this host's containers through a task's socket must work without a quorum.</summary>
     private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Daemon
         && http.RequiredPermission() is { Verb: Verb.Read, Kind: "event" or "network" };
@@ -85,6 +88,9 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
 /// <summary>Marks endpoints that need no cluster state, or must respond even without a quorum.</summary>
 internal sealed record SkipsReadBarrier;
 
+/// <summary>Marks endpoints that use this manager's own state without a quorum, and say so in their response.</summary>
+internal sealed record ReportsLossOfQuorum;
+
 /// <summary>Marks endpoints that change nothing, although their request has a body.</summary>
 internal sealed record OnlyReads;
 
@@ -92,6 +98,9 @@ internal static class ReadBarrierMetadata
 {
     public static T SkipsReadBarrier<T>(this T endpoints)
         where T : IEndpointConventionBuilder => endpoints.WithMetadata(new SkipsReadBarrier());
+
+    public static T ReportsLossOfQuorum<T>(this T endpoints)
+        where T : IEndpointConventionBuilder => endpoints.WithMetadata(new ReportsLossOfQuorum());
 
     public static T OnlyReads<T>(this T endpoints)
         where T : IEndpointConventionBuilder => endpoints.WithMetadata(new OnlyReads());

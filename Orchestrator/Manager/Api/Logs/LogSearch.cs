@@ -23,8 +23,12 @@ internal sealed class LogSearch(byte[] substring, Regex? regex, DateTimeOffset? 
     public bool Matches(LogLine line) =>
         line.Stream == LogStream.System || (!(line.Timestamp > end) && Matches(line.Text));
 
-    public bool Matches(ReadOnlyMemory<byte> text) => text.Span.IndexOf(substring) >= 0
-        && regex?.IsMatch(Encoding.UTF8.GetString(text.Span.TrimEnd((byte)'\n'))) != false;
+    /// <summary>Colour codes are invisible, so a line also matches as if they were absent.</summary>
+    public bool Matches(ReadOnlyMemory<byte> text) =>
+        IsMatch(text.Span) || (TerminalCodes.MayOccurIn(text.Span) && IsMatch(TerminalCodes.Remove(text.Span)));
+
+    private bool IsMatch(ReadOnlySpan<byte> text) => text.IndexOf(substring) >= 0
+        && regex?.IsMatch(Encoding.UTF8.GetString(text.TrimEnd((byte)'\n'))) != false;
 
     private static Regex Compile(string pattern) =>
         ClientPattern.TryParse(pattern, out var problem) ?? throw ApiException.Bad($"regex: {problem}");

@@ -67,6 +67,7 @@ internal static class ExplainMapper
             NodeId = node.Id.Value,
             Name = NameOf(node),
             State = node.Status.State.Name(),
+            Since = node.Status.Since == default ? null : node.Status.Since,
             Availability = node.Spec.Availability.Name(),
             Tasks = allocated.Tasks,
             Reserved = ResourceMapper.ToDto(new NodeResources

@@ -85,12 +85,21 @@ internal static class SecretOrConfigMapper
                         .Select(service => ToUserDto(state, service, version))
                         .OrderBy(user => user.Name, StringComparer.Ordinal),
                 ],
+                OutdatedServices = Wire.OrNull([.. OutdatedServicesOf(state, version, revisions[version.Id])]),
             }),
         ];
     }
 
+    private static IEnumerable<string> OutdatedServicesOf(
+        StateSnapshot state, SecretOrConfig version, IEnumerable<ServiceRevision> revisions) => revisions
+        .Where(revision => RunningOf(state, revision) > 0
+            && !(state.Service(revision.ServiceId) is { } service && SpecReferences.Include(service.Spec, version)))
+        .Select(revision => revision.Spec.Name).Distinct().Order(StringComparer.Ordinal);
+
+    /// <summary>A starting task uses the file too: its program may run before its health check passes.</summary>
     private static int RunningOf(StateSnapshot state, ServiceRevision revision) => state.TasksOf(revision.ServiceId)
-        .Values.Count(task => task.Revision == revision.Number && task.Status.State == TaskState.Running);
+        .Values.Count(
+            task => task.Revision == revision.Number && task.Status.State is TaskState.Starting or TaskState.Running);
 
     /// <summary>A service that references the file by name always follows its newest version.</summary>
     private static FileUserDto ToUserDto(StateSnapshot state, Service service, SecretOrConfig version)

@@ -53,5 +53,6 @@ internal sealed class DependentAdmission(ManagerContext manager, StateSnapshot s
 
     /// <summary>Revisions are numbered from 1. So this is false once one is deleted, as its author is lost.</summary>
     private bool HasOnlyCallersRevisions(Service service) =>
-        (ulong)state.RevisionsOf(service.Id).Count(stored => stored.Author == manager.Caller.Name) == service.Revision;
+        service.Revision == (ulong)state.RevisionsOf(service.Id)
+            .Count(stored => stored.Author == (manager.Caller.TokenAuthor ?? manager.Caller.Name));
 }

@@ -58,8 +58,16 @@ internal static class ServiceMapper
                 ModeKind.Global or ModeKind.GlobalJob => (ulong)desired.Count,
             },
             CompletedTasks = mode.IsJob ? completed : 0,
+            EarlierImages = Wire.OrNull([.. EarlierImagesOf(state, service)]),
         };
     }
+
+    private static IEnumerable<string> EarlierImagesOf(StateSnapshot state, Service service) => state
+        .TasksOf(service.Id).Values
+        .Where(task => task.Revision != service.TemplateRevision && task.IsDesiredToRun()
+            && task.Status.CurrentState == TaskState.Running && !NodeEviction.IsNodeLost(state, task))
+        .Select(task => state.SpecOf(task).Template.Container.Image)
+        .Except([service.Spec.Template.Container.Image]).Order(StringComparer.Ordinal);
 
     /// <summary>Without ports and networks, the endpoint's spec is empty, as in Docker.</summary>
     private static EndpointDto Endpoint(StateSnapshot state, Service service)

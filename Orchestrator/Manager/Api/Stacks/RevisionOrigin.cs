@@ -2,18 +2,30 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>Adds a client's statements to a new stack revision: its login name, and the Git commit.</summary>
+/// <summary>The origin of a new revision: its author, and the login name and Git commit that a client states.</summary>
 internal static class RevisionOrigin
 {
     private const int MaxLoginLength = 64;
 
+    /// <returns>empty in a cluster without users, except for a web UI token</returns>
+    public static string AuthorIn(this Caller caller, StateSnapshot state) =>
+        caller.TokenAuthor ?? (state.Access is null ? "" : caller.Name);
+
     public static StackRevision WithOrigin(
-        this StackRevision revision, ManagerContext manager, string? login, GitCommit? commit)
+        this StackRevision revision, ManagerContext manager, string? login, GitCommit? commit) =>
+        revision with { ClientLogin = IsUserKnown(manager) ? "" : Shorten(login, MaxLoginLength), Commit = commit };
+
+    /// <inheritdoc cref="WebUiToken.Creator"/>
+    public static string CreatorOfToken(ManagerContext manager, string? login)
     {
-        // All users of a host's socket are the same caller.
-        var isUserKnown = manager.State.Access is not null && manager.Caller.Name != Caller.Local.Name;
-        return revision with { ClientLogin = isUserKnown ? "" : Shorten(login, MaxLoginLength), Commit = commit };
+        if (IsUserKnown(manager))
+            return manager.Caller.Name;
+        return string.IsNullOrEmpty(login) ? "" : $"login {SanitizedText.Of(Shorten(login, MaxLoginLength))}";
     }
+
+    /// <summary>All users of a host's socket are the same caller.</summary>
+    private static bool IsUserKnown(ManagerContext manager) =>
+        manager.State.Access is not null && manager.Caller.Name != Caller.Local.Name;
 
     public static GitCommit? FromDto(GitCommitDto? dto)
     {

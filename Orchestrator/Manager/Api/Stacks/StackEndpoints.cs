@@ -134,7 +134,7 @@ internal sealed class StackEndpoints(ApiContext context)
             Stack = stack,
             Namespace = manager.Namespace,
             Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
-            Author = manager.State.Access is null ? "" : manager.Caller.Name,
+            Author = manager.Caller.AuthorIn(manager.State),
             RollbackTo = rollback == 0 ? null : rollback,
             OtherNamespaces = [.. http.Argument("others").Split(',', StringSplitOptions.RemoveEmptyEntries)],
         };

@@ -141,8 +141,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     }
 
     private string? NodeDownReason(ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, NodeId: { } id } && task.Status.State.HoldsResources()
-        && state.Node(id) is { IsDown: true } node
+        task is { NodeId: { } id } && task.Status.State.HoldsResources() && state.Node(id) is { IsDown: true } node
             ? $"node {node.Description.Hostname} is down: this is the task's last known state"
             : null;
 

@@ -13,12 +13,15 @@ internal sealed class ClusterTraffic
     private readonly Dictionary<(ServiceId Service, string Caller), RateSum> _edges = [];
     private readonly HashSet<TaskId> _ejected = [];
     private readonly SortedSet<string> _missing = new(StringComparer.Ordinal);
+    private double? _shortestWindow;
 
     public void Add(Node node, NodeTraffic traffic)
     {
         if (traffic.Error.Length > 0)
             _missing.Add($"the traffic of node {node.Description.Hostname} is missing: {traffic.Error}");
         _ejected.UnionWith(traffic.Ejected);
+        if (!traffic.Requests.IsEmpty)
+            _shortestWindow = Math.Min(_shortestWindow ?? double.MaxValue, Math.Round(traffic.Window.TotalSeconds, 1));
         foreach (var row in traffic.Requests)
         {
             var sum = _edges.GetOrAdd((row.Service, row.Caller), _ => new RateSum());
@@ -45,7 +48,7 @@ internal sealed class ClusterTraffic
         var warnings = _missing.Take(MaxListedNodes).ToList();
         if (_missing.Count > MaxListedNodes)
             warnings.Add($"the traffic of {_missing.Count - MaxListedNodes} more nodes is missing");
-        return new TrafficDto { Services = [.. services], Warnings = warnings };
+        return new TrafficDto { Services = [.. services], WindowSeconds = _shortestWindow, Warnings = warnings };
     }
 
     private static IEnumerable<CallerTrafficDto> ByCaller(

@@ -61,7 +61,7 @@ internal sealed class VolumeView(StateSnapshot state)
         Operation = volume.Lock?.Reason, // the operation that has locked the copy, such as a move
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
-        Advice = volume.IsActive ? AdviceFor(volume) : null,
+        Advice = volume.IsActive ? AdviceFor(volume) : AdviceForInactive(volume),
         OlderNodeWarning = CurrentCopies.OutdatedNodeWarning(state.Node(volume.NodeId), volume.Name),
     };
 
@@ -72,6 +72,13 @@ internal sealed class VolumeView(StateSnapshot state)
 
     private string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
         [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];
+
+    private string? AdviceForInactive(Volume volume) =>
+        volume is { IsStale: true, IsIncomplete: false, RemovalId: "", Lock: null }
+        && state.Node(volume.NodeId) is not null
+            ? $"to return to this data, scale the service to 0, and run {volume.ResetCommand()}; to delete all stale "
+                + $"copies, run swarmnet volume rm --stale {EngineNames.Arguments(volume.Name)}"
+            : null;
 
     private string? AdviceFor(Volume volume)
     {

@@ -1,10 +1,12 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.WebUi;
 
@@ -54,6 +56,9 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
             Digest = token.Digest(),
             ExpiresAt = now + lifetime,
             IsReadOnly = isReadOnly,
+            Creator = manager.State.AllowsNewFields()
+                ? RevisionOrigin.CreatorOfToken(manager, request.ClientLogin)
+                : "",
         };
         await manager.CommitAsync(state =>
         {

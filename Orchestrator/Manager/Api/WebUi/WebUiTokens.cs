@@ -20,7 +20,11 @@ internal static class WebUiTokens
         ? token
         : null;
 
-    public static Caller CallerOf(WebUiToken token, AccessRole role) => new($"web UI token {token.Id}", role);
+    public static Caller CallerOf(WebUiToken token, AccessRole role)
+    {
+        var name = $"web UI token {token.Id}";
+        return new(name, role) { TokenAuthor = token.Creator.Length == 0 ? name : $"{token.Creator} ({name})" };
+    }
 
     public static Task RejectAsync(HttpContext http, ApiContext api) => api.Manager is null
         ? Respond.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable,
