@@ -50,9 +50,9 @@ internal sealed class TeamPageTests
             await _daemon.DisposeAsync();
     }
 
-    [TestCase("viewer", "Nodes 1 Networks Volumes Secrets Configs Events read-only viewer", false)]
-    [TestCase("deployer", "Nodes 1 Deploy Networks Volumes Secrets Configs Events deployer", true)]
-    [TestCase("operator", "Nodes 1 Deploy Networks Volumes Secrets Configs Events Audit log operator", true)]
+    [TestCase("viewer", "Nodes 1 Networks Volumes Secrets Configs Events Logs read-only viewer", false)]
+    [TestCase("deployer", "Nodes 1 Deploy Networks Volumes Secrets Configs Events Logs deployer", true)]
+    [TestCase("operator", "Nodes 1 Deploy Networks Volumes Secrets Configs Events Logs Audit log operator", true)]
     public async Task A_role_in_one_namespace_is_offered_only_what_it_may_do(string role, string menu, bool writes)
     {
         var page = await SignInAsync(role, $"{role}:blue");
@@ -146,7 +146,6 @@ internal sealed class TeamPageTests
         await Button(page, "Create a user").ClickAsync();
         await dialog.GetByLabel("Name", new() { Exact = true }).FillAsync("<img>");
         await dialog.GetByLabel("In namespace").SelectOptionAsync("blue");
-        await SubmitAsync(page, "Create");
         await Expect(dialog).ToContainTextAsync("Name: a user's name has 1 to");
         await dialog.GetByLabel("Name", new() { Exact = true }).FillAsync("dev@example.com");
         var download = await page.RunAndWaitForDownloadAsync(() => SubmitAsync(page, "Create"));

@@ -5,11 +5,28 @@ import { redraw } from './view.js';
 /** Before a question that failed is asked again, in milliseconds. */
 const Pause = 5_000;
 
+/** Why a value that was drawn is older than it should be; '' when all are current. */
+let outdated = '';
+
+/**
+ * Draws a view, and reports whether it shows a value that could not be refreshed.
+ * @template T
+ * @param {() => T} draw
+ * @returns {[T, string]} the view, and the reason or ''
+ */
+export function withFreshness(draw) {
+    outdated = '';
+    const view = draw();
+    return [view, outdated];
+}
+
 export class Answer {
     /** @type {any} */
     value = undefined;
     /** Why there is no newer value; '' when there is one. */
     problem = '';
+    /** The server has responded that the object does not exist. */
+    isMissing = false;
     #ask;
     #permission;
     #mark = undefined;
@@ -32,6 +49,7 @@ export class Answer {
             this.#mark = mark;
             this.#load();
         }
+        if (this.value !== undefined) outdated ||= this.problem;
         return this.value;
     }
 
@@ -45,7 +63,10 @@ export class Answer {
             try {
                 this.value = await this.#ask();
                 this.problem = '';
+                this.isMissing = false;
             } catch (error) {
+                this.isMissing = error.status === 404;
+                if (this.isMissing) this.value = undefined;
                 this.problem = error.message;
                 this.#failed = performance.now();
             }

@@ -9,11 +9,12 @@ import { lastWords } from './lastwords.js';
 import { problems } from './problems.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
+import { currentNamespace, isOneOfSeveral } from './scope.js';
 import { can, now, read } from './server.js';
 import { rollBackStack } from './stackhistory.js';
-import { isBad, kindOf, nodeName, stackOf } from './states.js';
+import { isBad, isWanted, kindOf, modeOf, nodeName, stackOf } from './states.js';
 import { h } from './view.js';
-import { lasting } from './words.js';
+import { count, lasting } from './words.js';
 
 /** An explanation looks at every node: not for each change of a busy cluster. */
 const Fresh = 5_000;
@@ -38,13 +39,16 @@ export class Attention {
         const shown = new Set(all.slice(0, this.growth.limit).map(one => one.ID));
         for (const key of this.explanations.keys()) if (!shown.has(key)) this.explanations.delete(key);
         if (all.length === 0 && isQuiet) return null;
+        const hidden = isQuiet ? 0 : list.filter(one => !ids.has(one.ID) && !ids.has(one.CausedBy)).length;
+        const hiddenText = `The filter hides ${count(hidden, 'problem')}`;
+        const noneText = isOneOfSeveral() ? `No problems in namespace ${currentNamespace()}` : 'No problems';
         return h(
             'section',
-            { class: all.length > 0 ? 'attention' : 'attention fine', 'aria-labelledby': 'attention' },
+            { class: list.length > 0 ? 'attention' : 'attention fine', 'aria-labelledby': 'attention' },
             h(
                 'h2',
                 { id: 'attention' },
-                all.length > 0 ? 'Needs attention' : 'No problems',
+                all.length > 0 ? 'Needs attention' : hidden > 0 ? hiddenText : noneText,
                 all.length > 0 && h('span', { class: 'count' }, all.length),
             ),
             all.length > 0
@@ -59,6 +63,7 @@ export class Attention {
                     { class: 'more', onclick: () => this.growth.grow() },
                     `Show more (${all.length - this.growth.limit} left)`,
                 ),
+            all.length > 0 && hidden > 0 && h('p', { class: 'soft' }, `${hiddenText}.`),
         );
     }
 
@@ -92,7 +97,10 @@ export class Attention {
     /** As swarmnet explain has it: why each kind of node refuses, and what would make one fit. */
     placement(one) {
         const waiting = one.Kind === 'service' ? one.tasks.filter(task => kindOf(task) === 'waiting') : [];
-        if (waiting.length === 0) return null;
+        // A global service gets no task for a node that does not fit.
+        const hasNoNode =
+            one.Kind === 'service' && one.service && modeOf(one.service) === 'global' && !one.tasks.some(isWanted);
+        if (waiting.length === 0 && !hasNoNode) return null;
         if (!this.explanations.has(one.ID))
             this.explanations.set(
                 one.ID,

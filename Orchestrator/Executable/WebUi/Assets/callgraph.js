@@ -5,7 +5,7 @@
 
 /**
  * The ids of services are their names. Those of the gateway and of other callers are in parentheses.
- * @typedef {{from: string, to: string, rates: Rates}} Call
+ * @typedef {{from: string, to: string, rates: Rates, isMeasuring?: boolean}} Call
  */
 
 /** @typedef {{id: string, column: number, x: number, y: number, height: number, calls: Call[]}} Box */

@@ -4,7 +4,7 @@ import { Growth, table } from './controls.js';
 import { remember, remembered } from './route.js';
 import { now, read } from './server.js';
 import { h, redraw } from './view.js';
-import { bytes, fullMoment } from './words.js';
+import { bytes, fullMoment, lasting } from './words.js';
 
 /**
  * @typedef {import('./plot.js').Line} Line
@@ -171,6 +171,8 @@ function figuresOf(history) {
             .map(isDeployment => ({ time: Date.parse(mark.Time) / 1000, isDeployment })),
     );
     const isService = Boolean(history.PeakTaskCPU);
+    const step = lasting(history.StepSeconds * 1000);
+    const used = isService ? 'Used' : 'Whole host';
 
     /** @type {(label: string, values: Values, colour?: string) => Line} */
     const line = (label, values, colour = '--accent') => ({ label, values, colour });
@@ -191,7 +193,11 @@ function figuresOf(history) {
         if (known.length === 0) return [];
         const average = known.reduce((sum, value) => sum + value) / known.length;
         const [last, max] = [known[known.length - 1], Math.max(...known)];
-        const summary = `${lines[0].label}: last ${words(last)}, average ${words(average)}, max ${words(max)}`;
+        // A longer period has longer steps, which flatten the peaks.
+        const points = lines[0].values === history.P95Ms ? 'intervals' : 'averages';
+        const summary =
+            `${lines[0].label}: last ${words(last)}, average ${words(average)}, `
+            + `max ${words(max)} (of ${step} ${points})`;
         return [{ title, summary, times, lines, words, isBytes, marks }];
     };
 
@@ -199,8 +205,8 @@ function figuresOf(history) {
     /** @type {(total: Values, peak: Values) => Line[]} */
     const ofTask = (total, peak) => [line('Mean', perTask(total)), line('Peak', peak, '--warn-fill')];
     return [
-        figure('CPU (cores)', plain, false, [line('Used', history.CPU), ...(isService ? [] : cpu)]),
-        figure('Memory', bytes, true, [line('Used', history.Memory), ...(isService ? [] : memory)]),
+        figure('CPU (cores)', plain, false, [line(used, history.CPU), ...(isService ? [] : cpu)]),
+        figure('Memory', bytes, true, [line(used, history.Memory), ...(isService ? [] : memory)]),
         isService ? figure('CPU per task', plain, false, [...ofTask(history.CPU, history.PeakTaskCPU), ...cpu]) : [],
         isService
             ? figure('Memory per task', bytes, true, [...ofTask(history.Memory, history.PeakTaskMemory), ...memory])

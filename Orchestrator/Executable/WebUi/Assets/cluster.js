@@ -11,6 +11,8 @@ export const cluster = {
     known: false,
     /** Why there is no connection; '' when there is one. */
     problem: '',
+    /** The manager cannot learn of changes, so everything may be outdated. */
+    lacksQuorum: false,
     /** Counts what was told. */
     changes: 0,
     /** Counts the connections of the watch stream. */
@@ -44,6 +46,7 @@ function take(message) {
     if (message.Whole)
         for (const all of ['nodes', 'services', 'tasks', 'reserved', 'byService', 'byNode']) cluster[all].clear();
     cluster.changes++;
+    cluster.lacksQuorum = Boolean(message.LacksQuorum);
     if (message.Whole) cluster.connections++;
     for (const kind of message.Whole ? Object.keys(cluster.lists) : (message.Lists ?? [])) cluster.lists[kind]++;
     for (const node of message.Nodes ?? []) cluster.nodes.set(node.ID, node);

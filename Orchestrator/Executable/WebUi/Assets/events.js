@@ -1,12 +1,12 @@
 /** What has happened within the last day, and what happens. */
 import { cluster } from './cluster.js';
 import { Growth, filterField, table } from './controls.js';
-import { textFilter } from './filter.js';
+import { eventFilter } from './filter.js';
 import { link, remember, remembered } from './route.js';
 import { ask, can, lines, now } from './server.js';
 import { keepReading } from './streams.js';
 import { h, redraw } from './view.js';
-import { capital, fullMoment, moment } from './words.js';
+import { capital, fullMoment, moment, number, shortId } from './words.js';
 
 const Most = 5_000;
 const Kinds = ['service', 'task', 'node', 'network', 'secret', 'config'];
@@ -15,6 +15,7 @@ export function eventsView() {
     const stop = new AbortController();
     const growth = new Growth();
     let events = [];
+    let isCut = false;
     let place = '';
     let problem = 'Loading…';
 
@@ -35,17 +36,18 @@ export function eventsView() {
         event.words = Object.entries(others)
             .map(([key, value]) => `${key}=${value}`)
             .join(', ');
-        event.all = `${event.Type} ${event.Action} ${name ?? event.Actor.ID} ${event.words}`;
+        event.all = `${event.Type} ${event.Action} ${name ?? ''} ${event.words}`;
+        if (!name || event.Type === 'task') event.all += ` ${event.Actor.ID}`;
         place = event.place ?? place;
         events.push(event);
-        if (events.length > Most * 1.2) events = events.slice(-Most);
+        if (events.length > Most * 1.2) [events, isCut] = [events.slice(-Most), true];
         redraw();
     }
 
     function draw() {
         const kind = remembered('kind');
-        const fits = textFilter(remembered('filter'));
-        const rows = events.filter(event => (!kind || event.Type === kind) && fits(event.all)).reverse();
+        const fits = eventFilter(remembered('filter'));
+        const rows = events.filter(event => (!kind || event.Type === kind) && fits(event)).reverse();
         return h(
             'div',
             null,
@@ -53,13 +55,19 @@ export function eventsView() {
             h(
                 'div',
                 { class: 'tools' },
-                filterField('failed, web, node=host1'),
+                filterField('failed, service:web, node:host1'),
                 h(
                     'select',
                     { 'aria-label': 'Type', value: kind, onchange: event => remember('kind', event.target.value) },
                     h('option', { value: '' }, 'All events'),
                     Kinds.map(one => h('option', { key: one, value: one }, `${capital(one)} events`)),
                 ),
+            ),
+            h(
+                'div',
+                { role: 'status' },
+                problem && rows.length > 0 && h('p', { class: 'why bad' }, `${problem} Newer events may be missing.`),
+                isCut && h('p', { class: 'why warn' }, `Only the newest ${number(events.length)} events are searched.`),
             ),
             table(
                 'Events',
@@ -105,5 +113,9 @@ const Columns = [
 function subject({ Type: type, Actor: actor }) {
     const name = actor.Attributes.name ?? actor.ID;
     const known = { service: cluster.services, task: cluster.tasks, node: cluster.nodes }[type]?.has(actor.ID);
-    return known ? link([`${type}s`, type === 'service' ? name : actor.ID], null, name) : name;
+    return [
+        known ? link([`${type}s`, type === 'service' ? name : actor.ID], null, name) : name,
+        // A task and its replacement have the same name.
+        type === 'task' && h('span', { class: 'mono soft' }, ` ${shortId(actor.ID)}`),
+    ];
 }

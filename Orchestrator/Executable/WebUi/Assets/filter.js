@@ -1,6 +1,6 @@
 /** What people type to see less: words, each of which has to fit. */
-import { cluster, kept } from './cluster.js';
-import { kindOf, nodeName } from './states.js';
+import { cluster, kept, tasksOf, tasksOn } from './cluster.js';
+import { isFailedManager, isOver, kindOf, nodeName, stateOfNode, stateOfTask } from './states.js';
 
 const Subjects = ['service', 'node', 'label', 'state'];
 
@@ -42,6 +42,18 @@ function fitsNode(node, word) {
     );
 }
 
+const hasState = (task, word) => stateOfTask(task) === word.text || kindOf(task) === word.text;
+
+/** Whether one of the tasks has the state, or currently links its service or node to the other kind of object. */
+function anyTaskFits(tasks, word) {
+    const fits = {
+        state: task => hasState(task, word),
+        node: task => !isOver(task) && fitsNode(cluster.nodes.get(task.NodeID), word),
+        service: task => !isOver(task) && fitsService(cluster.services.get(task.ServiceID), word),
+    }[word.subject];
+    return fits !== undefined && [...tasks].some(fits);
+}
+
 /** Thousands of tasks share few services and nodes: each of those is looked at once. */
 export function taskFilter(text) {
     const words = wordsOf(text);
@@ -49,7 +61,7 @@ export function taskFilter(text) {
     const known = words.map(() => new Map());
     return task =>
         words.every((word, i) => {
-            if (word.subject === 'state') return task.State === word.text || kindOf(task) === word.text;
+            if (word.subject === 'state') return hasState(task, word);
             if (word.subject !== 'node' && word.subject !== 'label' && has(task.Name, word.text)) return true;
             const remembered = (all, id, fits) => {
                 if (!id) return false;
@@ -69,13 +81,39 @@ export function serviceFilter(text) {
         words.every(
             word =>
                 fitsService(service, word)
+                || anyTaskFits(tasksOf(service.ID), word)
                 || (word.subject === '' && has(service.Spec.TaskTemplate?.ContainerSpec?.Image, word.text)),
         );
 }
 
 export function nodeFilter(text) {
     const words = wordsOf(text);
-    return node => words.every(word => fitsNode(node, word));
+    const stateOf = node => (isFailedManager(node) ? 'unreachable' : stateOfNode(node));
+    return node =>
+        words.every(
+            word =>
+                fitsNode(node, word)
+                || (word.subject === 'state' && stateOf(node) === word.text)
+                || anyTaskFits(tasksOn(node.ID), word),
+        );
+}
+
+/** Events outlive their objects, so names come from the attributes. Only labels need the object. */
+export function eventFilter(text) {
+    const words = wordsOf(text);
+    const labels = {
+        service: new Map([...cluster.services.values()].map(service => [service.Spec.Name, service.Spec.Labels])),
+        node: new Map([...cluster.nodes.values()].map(node => [node.Description.Hostname, node.Spec.Labels])),
+    };
+    return ({ Type: type, Action: action, Actor: { Attributes: attributes }, all }) => {
+        const nameOf = kind => (type === kind ? attributes.name : attributes[kind]);
+        return words.every(({ subject, text: part }) => {
+            if (subject === 'state') return [action, attributes['state.new']].includes(part);
+            if (subject === 'label')
+                return ['service', 'node'].some(kind => hasLabel(labels[kind].get(nameOf(kind)), part));
+            return has(subject ? nameOf(subject) : all, part);
+        });
+    };
 }
 
 /** For things that have but a text. */

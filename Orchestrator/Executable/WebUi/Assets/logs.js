@@ -3,10 +3,10 @@ import { cluster } from './cluster.js';
 import { stayBelow } from './controls.js';
 import { frames, parsed } from './frames.js';
 import { AllContainers, containerSelect } from './pod.js';
-import { ask } from './server.js';
+import { ask, now } from './server.js';
 import { keepReading } from './streams.js';
 import { h, redraw } from './view.js';
-import { byName, capital, fineMoment, shortId } from './words.js';
+import { byName, capital, fineMoment, moment, number, shortId } from './words.js';
 
 /** More lines than this make the page slow, and nobody reads them: the first ones go. */
 const MostLines = 5_000;
@@ -30,6 +30,10 @@ export class Logs {
     problem = '';
     lines = 0;
     ended = false;
+    /** Lines that were removed to stay within the limit. */
+    #dropped = 0;
+    /** What the server says is missing, with the time of each text. Every new attempt repeats it. */
+    #notices = new Map();
     #goesOn;
     #mainIsTerminal;
     #single;
@@ -108,13 +112,22 @@ export class Logs {
                     Tails.map(([value, words]) => h('option', { value }, words)),
                 ),
             ),
-            h(
-                'p',
-                { role: 'status', class: this.problem ? 'bad' : 'soft' },
-                this.problem || (this.lines === 0 ? (this.ended ? 'No lines.' : 'No lines yet.') : ''),
-            ),
+            h('div', { role: 'status' }, this.#status()),
             h('div', { class: `lines ${this.split ? 'split' : ''}`, attach: box => this.#attach(box) }),
         );
+    }
+
+    #status() {
+        if (this.problem) return h('p', { class: 'bad' }, this.problem);
+        const none = `No lines${this.search && !this.#terminal ? ' match the search' : ''}${this.ended ? '' : ' yet'}.`;
+        const limit =
+            `Only the newest ${number(this.lines - this.#dropped)} of ${number(this.lines)} lines are shown. `
+            + 'Search, or run swarmnet service logs.';
+        return [
+            [...this.#notices].map(([text, time]) => h('p', { class: 'why warn' }, `${moment(time)} ${text}`)),
+            this.#dropped > 0 && h('p', { class: 'warn' }, limit),
+            this.lines === 0 && this.#notices.size === 0 && h('p', { class: 'soft' }, none),
+        ];
     }
 
     #set(name, value, wait = 0) {
@@ -151,6 +164,7 @@ export class Logs {
                 : {
                       timestamps: 1,
                       details: 1,
+                      gaps: 1,
                       regex: isPattern && this.search && `${this.anyCase ? '(?i)' : ''}${pattern}`,
                       grep: !isPattern && this.search,
                   }),
@@ -162,6 +176,7 @@ export class Logs {
         this.#stop?.abort();
         this.#stop = new AbortController();
         this.#newest = { time: '', lines: 0 };
+        this.#notices.clear();
         const end = this.#stop.signal;
         keepReading(
             ({ signal }, goesOn) => this.#listen(signal, end, goesOn),
@@ -186,7 +201,8 @@ export class Logs {
         } catch (error) {
             // Docker's API says 500 to a question that makes no sense.
             if (!error.status || error.status > 500) throw error;
-            this.#fail(error.message);
+            this.#clear();
+            this.#fail(error.message.replace('(?i)', '')); // the user did not type that flag
             return true;
         }
         if (!this.#newest.time) this.#clear();
@@ -202,7 +218,7 @@ export class Logs {
         try {
             for await (const line of this.#unknown(frames(answer))) {
                 waiting.push(line);
-                goesOn();
+                if (line.time) goesOn(); // other lines come again with each attempt, which must slow down
             }
             this.ended = true;
         } finally {
@@ -229,19 +245,21 @@ export class Logs {
     #clear() {
         this.#box.replaceChildren();
         this.#columns.clear();
-        this.lines = 0;
+        this.lines = this.#dropped = 0;
     }
 
     #add(lines) {
         for (const line of lines) {
             if (line.kind === 'problem') {
-                this.problem = line.text;
+                this.#notices.set(line.text.replace('incomplete log: ', ''), now());
                 continue;
             }
             const { list } = this.#column(this.split ? line.task : '');
             list.append(this.#line(line));
-            if (list.childElementCount > MostLines) list.firstChild.remove();
             this.lines++;
+            if (list.childElementCount <= MostLines) continue;
+            list.firstChild.remove();
+            this.#dropped++;
         }
         redraw();
     }
@@ -249,7 +267,8 @@ export class Logs {
     #column(task) {
         let column = this.#columns.get(task);
         if (column) return column;
-        const name = task && nameOf(task);
+        // The tasks that followed each other in a slot have the same name.
+        const name = task && (cluster.tasks.has(task) ? `${nameOf(task)} · ${shortId(task)}` : shortId(task));
         const part = document.createElement('div');
         part.className = 'column';
         if (task) {

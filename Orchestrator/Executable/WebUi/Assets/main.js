@@ -1,6 +1,6 @@
 /** Puts the page together: who is signed in, where people are, and what is drawn there. */
 import { closeAct, drawAct, finishedActs } from './act.js';
-import { Answer } from './answer.js';
+import { Answer, withFreshness } from './answer.js';
 import { auditView } from './audit.js';
 import { cluster, follow } from './cluster.js';
 import { deployView } from './deploy.js';
@@ -18,6 +18,7 @@ import { askToSignIn, base, removeFromUrl, signIn, storedToken, tokenInUrl } fro
 import { stackView } from './stack.js';
 import { stacksView } from './stacks.js';
 import { taskView } from './task.js';
+import { tasksView } from './tasktable.js';
 import { configsView, networksView, secretsView } from './things.js';
 import { trafficView } from './traffic.js';
 import { usersView } from './users.js';
@@ -38,6 +39,7 @@ const Views = {
     '': mapView,
     stacks: stacksView,
     services: servicesView,
+    tasks: tasksView,
     traffic: trafficView,
     nodes: nodesView,
     deploy: deployView,
@@ -145,6 +147,8 @@ function paint() {
     if (session.User)
         userSession.get(`${Math.floor(now() / SessionInterval)} ${finishedActs()} ${cluster.connections}`);
     const [kind = ''] = here().parts;
+    const [page, refreshError] = withFreshness(() => content(kind));
+    const warning = staleWarning(refreshError);
     draw(
         document.getElementById('page'),
         h('button', { class: 'skip', onclick: () => document.querySelector('main h1')?.focus() }, 'Skip to content'),
@@ -174,21 +178,18 @@ function paint() {
                     h('button', { class: 'small', onclick: signOut }, 'Sign out'),
                 ),
         ),
-        h(
-            'div',
-            { role: 'status', class: 'connection' },
-            cluster.problem
-                && h(
-                    'p',
-                    null,
-                    capital(cluster.problem),
-                    '. Reconnecting',
-                    cluster.known ? '; showing the last known state.' : '.',
-                ),
-        ),
-        h('main', { id: 'main', class: cluster.problem ? 'stale' : null }, content(kind)),
+        h('div', { role: 'status', class: 'connection' }, warning && h('p', null, warning)),
+        h('main', { id: 'main', class: warning ? 'stale' : null }, page),
     );
     drawAct();
+}
+
+/** Why the page may be outdated; '' when it is current. */
+function staleWarning(refreshError) {
+    const state = 'showing the last known state.';
+    if (cluster.problem) return `${capital(cluster.problem)}. Reconnecting${cluster.known ? `; ${state}` : '.'}`;
+    if (cluster.lacksQuorum) return `The managers have no quorum, so nothing can be changed; ${state}`;
+    return refreshError && `${capital(refreshError)}. Retrying; ${state}`;
 }
 
 function content(kind) {
@@ -259,7 +260,8 @@ painter(paint);
 followLinks(move);
 document.addEventListener('keydown', keys);
 window.addEventListener('hashchange', () => untilSignedIn().then(redraw));
-window.addEventListener('storage', () => storedToken() && openSession().catch(() => {}));
+// Tabs share the token, so another tab can sign this one in or out.
+window.addEventListener('storage', () => (storedToken() ? openSession().catch(() => {}) : signOut()));
 paint();
 // Views open their streams at once, which needs the session's namespace and permissions.
 await untilSignedIn();

@@ -3,17 +3,30 @@ import { Attention } from './attention.js';
 import { ageOf, cluster, kept } from './cluster.js';
 import { createServiceLine } from './commands.js';
 import { badge, filterField, sign } from './controls.js';
-import { nodeFilter, taskFilter } from './filter.js';
+import { nodeFilter, serviceFilter, taskFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
 import { addressOf, link, remember, remembered } from './route.js';
 import { canDeploy } from './server.js';
-import { Kinds, Recent, isFailedManager, kindOf, lastFailures, nodeName, reasonOf, stateOfNode } from './states.js';
+import {
+    Kinds,
+    Recent,
+    isFailedManager,
+    kindOf,
+    lastFailures,
+    nodeName,
+    reasonOf,
+    roleOfNode,
+    stateOfNode,
+    stateOfTask,
+    taskCountsOf,
+} from './states.js';
 import { needsUsage, usage } from './usage.js';
 import { h, redraw } from './view.js';
 import { byName, bytes, count, cpus, fullMoment, imageOf, number } from './words.js';
 
 const Meanings = {
     failed: 'Failed within the last 10 minutes, or not yet replaced by a running task',
+    unknown: 'Its node does not report, so it may or may not run',
     waiting: 'Waiting for a node',
     starting: 'Assigned to a node and starting',
     running: 'Running',
@@ -54,7 +67,7 @@ export function mapView() {
         const fits = taskFilter(filter);
         const { groups, counts } = grouped(filter, hide);
         showsNames = [...groups.values()].reduce((sum, tasks) => sum + tasks.length, 0) <= MaxNamed;
-        const fitsNode = nodeFilter(filter);
+        const [fitsNode, fitsService] = [nodeFilter(filter), serviceFilter(filter)];
         const nodes = [...cluster.nodes.values()]
             .sort((a, b) => byName(nodeName(a), nodeName(b)))
             .filter(node => !filter || groups.has(node.ID) || fitsNode(node));
@@ -64,15 +77,10 @@ export function mapView() {
             h('h1', { tabindex: -1 }, 'Map'),
             quotaSummary(),
             attention.draw(
-                one =>
+                ({ service, node, tasks }) =>
                     !filter
-                    || (one.service
-                        ? fits({
-                              Name: one.service.Spec.Name,
-                              ServiceID: one.service.ID,
-                              NodeID: one.tasks[0]?.NodeID,
-                          })
-                        : fits({ Name: '', NodeID: one.NodeID })),
+                    || tasks.some(fits)
+                    || (service ? fitsService(service) : node !== undefined && fitsNode(node)),
             ),
             h(
                 'div',
@@ -137,6 +145,7 @@ export function mapView() {
             style: { 'min-height': `${112 + Math.ceil(tasks.length / 18) * 17}px` },
         };
         if (!near.has(node.ID)) return h('section', props);
+        const { own, others } = taskCountsOf(node);
         return h(
             'section',
             props,
@@ -144,13 +153,14 @@ export function mapView() {
                 'h3',
                 null,
                 link(['nodes', node.ID], null, nodeName(node)),
-                node.ManagerStatus && badge(node.ManagerStatus.Leader ? 'leader' : 'manager'),
+                node.ManagerStatus && badge(roleOfNode(node)),
                 isFailedManager(node) && badge('unreachable', 'bad'),
                 state !== 'ready' && badge(state, state === 'down' || state === 'unknown' ? 'bad' : 'warn'),
-                h('span', { class: 'soft' }, count(cluster.reserved.get(node.ID)?.Tasks ?? 0, 'task')),
+                h('span', { class: 'soft' }, count(own, 'task')),
             ),
             amounts(node),
             cellsOf(node.ID, tasks),
+            others > 0 && h('small', { class: 'soft' }, `${number(others)} more in other namespaces`),
         );
     }
 
@@ -162,22 +172,23 @@ export function mapView() {
             { class: showsNames ? 'cells named' : 'cells', role: 'group', 'aria-label': 'Tasks', onkeydown: walk },
             tasks.map(task => {
                 let cell = cells.get(task);
-                if (!cell || (cell.props.tabindex === 0) !== (task === stop) || cell.showsName !== showsNames) {
-                    const kind = kindOf(task);
+                const kind = kindOf(task); // it also depends on the node
+                const look = `${kind} ${showsNames} ${task === stop}`;
+                if (cell?.look !== look) {
                     const props = {
                         key: task.ID,
                         class: showsNames ? null : `cell ${kind}`,
                         href: addressOf('tasks', task.ID),
                         tabindex: task === stop ? 0 : -1,
-                        'aria-label': `${task.Name}: ${task.State}${kind === 'stopping' ? ', stopping' : ''}`,
+                        'aria-label': `${task.Name}: ${stateOfTask(task)}`,
                         onfocus: () => {
                             stops.set(group, task.ID);
                             redraw();
                         },
                         onpointerenter: event => (event.target.title = titleOf(task, kind)),
                     };
-                    cell = h('a', props, showsNames && sign(kind, h('span', null, shortName(task))));
-                    cell.showsName = showsNames;
+                    cell = h('a', props, showsNames && sign(kind, h('span', null, h('bdi', null, shortName(task)))));
+                    cell.look = look;
                     cells.set(task, cell);
                 }
                 return cell;
@@ -219,10 +230,11 @@ const shortName = task => (task.NodeID ? task.Name.replace(`.${task.NodeID}`, ''
 
 /** More than its name and state. Made only for the one that somebody points at: there may be thousands. */
 function titleOf(task, kind) {
-    const image = imageOf(cluster.services.get(task.ServiceID)?.Spec.TaskTemplate?.ContainerSpec?.Image);
+    const service = cluster.services.get(task.ServiceID);
+    const image = imageOf(service?.Spec.TaskTemplate?.ContainerSpec?.Image);
     return [
-        `${task.Name}: ${task.State} since ${fullMoment(task.Since)}`,
-        image,
+        `${task.Name}: ${kind === 'unknown' ? kind : `${task.State} since ${fullMoment(task.Since)}`}`,
+        task.Revision === service?.TemplateRevision ? image : `Revision ${task.Revision}, not the current one`,
         kind === 'running' ? '' : reasonOf(task),
     ]
         .filter(Boolean)
@@ -259,7 +271,7 @@ function amounts(node) {
         h('span'),
         h('span'),
         h('small', null, 'reserved'),
-        h('small', null, 'used'),
+        h('small', { title: 'By the tasks of this namespace' }, 'used'),
         h('small', null, 'free'),
         row('CPU', all.NanoCPUs, sums.NanoCPUs, used?.nanoCpus, cpus),
         row('Memory', all.MemoryBytes, sums.MemoryBytes, used?.memory, bytes),

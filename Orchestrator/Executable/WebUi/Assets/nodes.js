@@ -2,17 +2,19 @@
 import { addLabel, demoteNode, promoteNode, removeLabel, removeNode, setAvailability } from './acts.js';
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
+import { Attention } from './attention.js';
 import { UsageCharts } from './charts.js';
 import { cluster, tasksOn } from './cluster.js';
 import { Growth, badge, facts, filterField, labelBadges, table } from './controls.js';
 import { nodeFilter } from './filter.js';
 import { link, remembered } from './route.js';
+import { currentNamespace, isOneOfSeveral } from './scope.js';
 import { can, now, read } from './server.js';
-import { isFailedManager, nodeName, stateOfNode } from './states.js';
+import { isFailedManager, nodeName, roleOfNode, stateOfNode, taskCountsOf } from './states.js';
 import { taskTable } from './tasktable.js';
 import { needsUsage, usage } from './usage.js';
 import { h } from './view.js';
-import { byName, bytes, cpus, fullMoment } from './words.js';
+import { byName, bytes, cpus, fullMoment, moment } from './words.js';
 
 const Fresh = 5_000;
 
@@ -22,7 +24,10 @@ function stateBadge(node) {
     return badge(state, state === 'ready' ? 'good' : node.Status.State === 'ready' ? 'warn' : 'bad');
 }
 
-const roleOf = node => (node.ManagerStatus?.Leader ? 'leader' : node.ManagerStatus ? 'manager' : 'worker');
+function taskCount(node) {
+    const { own, others } = taskCountsOf(node);
+    return [own, others > 0 && h('span', { class: 'soft' }, ` and ${others} in other namespaces`)];
+}
 
 const labelsOf = node => Object.entries(node.Spec.Labels ?? {});
 
@@ -33,8 +38,8 @@ export function nodesView() {
     const columns = [
         { title: 'Node', cell: node => link(['nodes', node.ID], { class: 'name' }, nodeName(node)) },
         { title: 'State', cell: stateBadge },
-        { title: 'Role', cell: roleOf },
-        { title: 'Tasks', isNumber: true, cell: node => cluster.reserved.get(node.ID)?.Tasks ?? 0 },
+        { title: 'Role', cell: roleOfNode },
+        { title: 'Tasks', isNumber: true, cell: taskCount },
         { title: 'CPU reserved', cell: node => amount(node, 'NanoCPUs', cpus) },
         { title: 'Memory reserved', cell: node => amount(node, 'MemoryBytes', bytes) },
         { title: 'Address', cell: node => h('span', { class: 'mono' }, node.Status.Addr) },
@@ -50,7 +55,7 @@ export function nodesView() {
                 'div',
                 null,
                 h('h1', { tabindex: -1 }, 'Nodes'),
-                h('div', { class: 'tools' }, filterField('host1, label:disk=ssd', true)),
+                h('div', { class: 'tools' }, filterField('host1, state:down, label:disk=ssd', true)),
                 table('Nodes', columns, rows, node => node.ID, growth, 'No nodes match the filter.'),
             );
         },
@@ -58,6 +63,7 @@ export function nodesView() {
 }
 
 export function nodeView([id]) {
+    const attention = new Attention();
     const growth = new Growth();
     const explanation = new Answer(() => read(`api/swarmnet/v1/explain/nodes/${encodeURIComponent(id)}`), 'read node');
     let charts = null;
@@ -73,7 +79,8 @@ export function nodeView([id]) {
             );
         if (charts?.path !== `nodes/${node.ID}`) charts = new UsageCharts(`nodes/${node.ID}`);
         const availability = node.Spec.Availability;
-        const more = explanation.get(Math.floor(now() / Fresh));
+        const more = explanation.get(`${Math.floor(now() / Fresh)} ${node.Status.State}`);
+        const since = node.Status.State !== 'ready' && more?.State === node.Status.State && more.Since;
         return h(
             'div',
             { attach: needsUsage },
@@ -86,7 +93,8 @@ export function nodeView([id]) {
                     'p',
                     { class: 'sum' },
                     stateBadge(node),
-                    roleOf(node),
+                    since && h('span', { title: fullMoment(since) }, `since ${moment(since)}`),
+                    roleOfNode(node),
                     h('span', { class: 'mono soft' }, node.Status.Addr),
                 ),
                 h(
@@ -101,6 +109,7 @@ export function nodeView([id]) {
                     node.Spec.Role !== 'manager' && actButton('Remove', () => removeNode(node), 'danger'),
                 ),
             ),
+            attention.draw(one => one.NodeID === node.ID || (one.Kind === 'quorum' && isFailedManager(node)), true),
             h('div', { class: 'columns' }, description(node, more), waiting(more)),
             can('read usage') && h('div', { class: 'node-usage' }, h('h2', null, 'Usage'), charts.draw()),
             h('h2', null, 'Tasks'),
@@ -120,13 +129,15 @@ function description(node, more) {
     const { Resources: all = {}, Engine: engine, Platform: platform } = node.Description;
     const kept = cluster.reserved.get(node.ID) ?? {};
     const used = usage.nodes.get(node.ID);
+    const users = isOneOfSeveral() ? `the tasks of namespace ${currentNamespace()}` : 'tasks';
     const sums = (words, reserved, use, total) =>
         [
             `${words(reserved ?? 0)} reserved`,
-            `${use === undefined ? '–' : words(use ?? 0)} used`,
+            `${use === undefined || use === null ? '–' : words(use)} used by ${users}`,
             `${words(total ?? 0)} total`,
         ].join(', ');
     return facts([
+        ['Status', node.Status.Message],
         ['CPU', sums(cpus, kept.NanoCPUs, used?.nanoCpus, all.NanoCPUs)],
         ['Memory', sums(bytes, kept.MemoryBytes, used?.memory, all.MemoryBytes)],
         [
@@ -147,7 +158,8 @@ function description(node, more) {
         ],
         [
             'Networks',
-            more?.Networks
+            node.Status.State === 'ready'
+                && more?.Networks
                 && (more.Networks.Err
                     ?? (more.Networks.Encrypts ? 'available, with encryption' : 'available, without encryption')),
         ],

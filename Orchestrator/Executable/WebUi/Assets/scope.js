@@ -15,6 +15,9 @@ export const scope = {
 
 export const currentNamespace = () => scope.name || DefaultNamespace;
 
+/** Whether a statement about this namespace could be mistaken for one about the whole cluster. */
+export const isOneOfSeveral = () => scope.hasOthers || currentNamespace() !== DefaultNamespace;
+
 /** The name comes from the URL and becomes part of paths, where ".." would select another namespace. */
 export const isValidScope = () => /^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(currentNamespace());
 
@@ -42,6 +45,5 @@ export function pinNamespace(name) {
  */
 export function scopeFlags(command) {
     const isClusterWide = ['node', 'user', 'plugin'].includes(command[0]);
-    const isImplied = currentNamespace() === DefaultNamespace && !scope.hasOthers;
-    return isClusterWide || isImplied ? [] : ['--namespace', currentNamespace()];
+    return isClusterWide || !isOneOfSeveral() ? [] : ['--namespace', currentNamespace()];
 }

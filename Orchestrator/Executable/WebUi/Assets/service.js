@@ -12,12 +12,12 @@ import { Logs } from './logs.js';
 import { containerTable, membersOf } from './pod.js';
 import { here, link } from './route.js';
 import { can, lacks, now, read } from './server.js';
-import { stackLink, tasksCell } from './services.js';
+import { imageCell, stackLink, tasksCell } from './services.js';
 import { settings } from './settings.js';
 import { isJob, progressOf, stackOf, updateOf } from './states.js';
 import { taskTable } from './tasktable.js';
 import { h } from './view.js';
-import { capital, imageOf } from './words.js';
+import { capital } from './words.js';
 
 /** An explanation looks at every node. */
 const Fresh = 30_000;
@@ -69,7 +69,7 @@ export function serviceView([name]) {
                     'p',
                     { class: 'sum' },
                     tasksCell(service),
-                    h('span', { class: 'mono' }, imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image)),
+                    imageCell(service),
                     stackOf(service) && h('span', { class: 'soft' }, 'stack ', stackLink(service)),
                 ),
                 h(

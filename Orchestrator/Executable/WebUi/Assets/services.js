@@ -17,15 +17,7 @@ const columns = bad => [
         cell: service => link(['services', service.Spec.Name], { class: 'name' }, service.Spec.Name),
     },
     { title: 'Tasks', cell: service => tasksCell(service) },
-    {
-        title: 'Image',
-        cell: service =>
-            h(
-                'span',
-                { class: 'mono cut', title: service.Spec.TaskTemplate?.ContainerSpec?.Image },
-                imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image),
-            ),
-    },
+    { title: 'Image', cell: service => imageCell(service, 'mono cut') },
     { title: 'State', cell: service => stateCell(service, bad) },
     { title: 'Ports', isLong: true, cell: service => portsOf(service) },
     { title: 'Stack', cell: service => stackLink(service) },
@@ -57,7 +49,8 @@ export function servicesView() {
                 h(
                     'div',
                     { class: 'tools' },
-                    filterField('web, label:tier=front', true),
+                    filterField('web, node:host1, label:tier=front', true),
+                    link(['tasks'], null, 'List all tasks'),
                     canDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
                 ),
                 serviceTable(
@@ -73,6 +66,23 @@ export function servicesView() {
             );
         },
     };
+}
+
+/** During and after a failed update, the tasks run other images than the one in the spec. */
+export function imageCell(service, style = 'mono') {
+    const wanted = service.Spec.TaskTemplate?.ContainerSpec?.Image;
+    const earlier = service.ServiceStatus?.EarlierImages;
+    const image = name => h('span', { class: style, title: name }, imageOf(name));
+    if (!earlier) return image(wanted);
+    const { done, all } = progressOf(service);
+    // Without its digest, a tag that has moved would look unchanged.
+    const name = earlier.map(imageOf).includes(imageOf(wanted)) ? 'its new digest' : imageOf(wanted);
+    return h(
+        'span',
+        { class: 'images' },
+        earlier.map(image),
+        h('span', { class: 'warn', title: wanted }, `${done} of ${all} tasks run ${name}`),
+    );
 }
 
 /** How many run, of how many; a bar says it at a glance. */
@@ -101,11 +111,11 @@ export function tasksCell(service) {
 
 /** Time alone ends a verification or a crash loop, and the stream does not report that. Problems show crash loops. */
 function rolloutBadge(service) {
-    const { running, wanted } = countOf(service);
+    const { running, unknown, wanted } = countOf(service);
     const { State: state, Code: code } = service.Rollout ?? {};
     if (state === 'failed' && code !== 'crash_loop') return badge('failed', 'bad');
     if (isJob(service)) return state === 'pending' ? badge('running', 'busy') : badge('OK', 'good');
-    if (running < wanted) return badge('starting', 'busy');
+    if (running < wanted) return unknown > 0 ? badge('unknown', 'warn') : badge('starting', 'busy');
     return state === 'pending' && !code ? badge('converging', 'busy') : badge('OK', 'good');
 }
 

@@ -7,7 +7,7 @@ import { containerTable, membersOf } from './pod.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
 import { can, now as clock, read } from './server.js';
-import { isOver, kindOf, reasonOf, roleOf } from './states.js';
+import { isOver, kindOf, reasonOf, roleOf, stateOfTask } from './states.js';
 import { TaskTerminal } from './terminal.js';
 import { needsUsage, usage } from './usage.js';
 import { h } from './view.js';
@@ -59,12 +59,13 @@ export function taskView([id]) {
                 h(
                     'p',
                     { class: 'sum' },
-                    sign(kind, task.State),
-                    h(
-                        'span',
-                        { title: fullMoment(task.Since) },
-                        isOver(task) ? ago(task.time) : `for ${lasting(ageOf(task))}`,
-                    ),
+                    sign(kind, stateOfTask(task)),
+                    stateOfTask(task) === task.State
+                        && h(
+                            'span',
+                            { title: fullMoment(task.Since) },
+                            isOver(task) ? ago(task.time) : `for ${lasting(ageOf(task))}`,
+                        ),
                     task.NodeID && h('span', null, 'on ', nodeLink(task.NodeID)),
                 ),
             ),
@@ -112,7 +113,7 @@ export function taskView([id]) {
                 others(task),
             ),
             containerTable(members, more?.Status.Containers),
-            terminal.draw(task.State === 'running' || task.State === 'starting', members),
+            terminal.draw(kind !== 'unknown' && ['running', 'starting'].includes(task.State), members),
             kind !== 'waiting' && can('read log') && logs.draw(members),
         );
     }
@@ -155,6 +156,8 @@ function use(task, more) {
     );
 }
 
+const summaryOf = task => (isOver(task) ? `${task.State} ${ago(task.time)}` : stateOfTask(task));
+
 /** Those that had its place before or have it now. */
 function others(task) {
     const all = [...tasksOf(task.ServiceID)]
@@ -175,7 +178,7 @@ function others(task) {
                         h(
                             'li',
                             { key: other.ID },
-                            link(['tasks', other.ID], null, sign(kindOf(other), `${other.State} ${ago(other.time)}`)),
+                            link(['tasks', other.ID], null, sign(kindOf(other), summaryOf(other))),
                             other.Error && h('span', { class: 'soft' }, ` ${other.Error}`),
                         ),
                     ),

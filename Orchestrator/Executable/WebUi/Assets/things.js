@@ -59,7 +59,7 @@ function listView(kind, title, path, columns, nameOf, more) {
                               },
                           ],
                           rows,
-                          one => one.ID ?? one.Id,
+                          one => one.Id ?? nameOf(one), // a rotation changes the ID, and must not close the details
                           growth,
                           all.length > 0 ? `No ${kind}s match the filter.` : `There are no ${kind}s.`,
                       ),
@@ -71,13 +71,14 @@ function listView(kind, title, path, columns, nameOf, more) {
                 'details',
                 {
                     ontoggle: event => {
-                        if (event.target.open && !open.has(one.ID))
-                            open.set(one.ID, new Answer(() => read(`api/${kind}s/${one.ID}/versions`)));
+                        const path = `api/${kind}s/${encodeURIComponent(nameOf(one))}/versions`;
+                        if (event.target.open) open.set(nameOf(one), new Answer(() => read(path)));
+                        else open.delete(nameOf(one));
                         redraw();
                     },
                 },
                 h('summary', { class: 'name' }, nameOf(one)),
-                open.has(one.ID) && more(one, open.get(one.ID)),
+                open.has(nameOf(one)) && more(one, open.get(nameOf(one))),
             );
         }
 
@@ -132,29 +133,25 @@ export const networksView = listView(
     one => one.Name,
 );
 
-const fileColumns = [
-    {
-        title: 'Services',
-        isLong: true,
-        cell: one =>
-            serviceLinks(
-                [...cluster.services.values()]
-                    .filter(service =>
-                        [
-                            ...(service.Spec.TaskTemplate?.ContainerSpec?.Secrets ?? []),
-                            ...(service.Spec.TaskTemplate?.ContainerSpec?.Configs ?? []),
-                        ].some(file => (file.SecretID ?? file.ConfigID) === one.ID),
-                    )
-                    .map(service => service.Spec.Name),
-            ),
-    },
+/** A service may use any version, and each has its own ID. */
+const fileUsers = (kind, name) =>
+    [...cluster.services.values()]
+        .filter(service =>
+            service.Spec.TaskTemplate?.ContainerSpec?.[`${kind}s`]?.some(file => file[`${kind}Name`] === name),
+        )
+        .map(service => service.Spec.Name)
+        .sort(byName);
+
+/** @param kind Secret or Config */
+const fileColumns = kind => [
+    { title: 'Services', isLong: true, cell: one => serviceLinks(fileUsers(kind, one.Spec.Name)) },
     { title: 'Labels', isLong: true, cell: one => labelBadges(one.Spec.Labels) },
     { title: 'Updated', cell: one => ago(one.UpdatedAt) },
 ];
 
 /** Which versions there are, and who has them. */
 function versions(answer) {
-    const all = answer.get('once');
+    const all = answer.get(cluster.changes);
     return all
         ? h(
               'ul',
@@ -166,8 +163,10 @@ function versions(answer) {
                           'li',
                           { key: version.ID },
                           `Version ${version.Number}, ${ago(version.CreatedAt)}`,
-                          version.Current && badge('current', 'good'),
+                          version.Current && [' ', badge('current', 'good')],
                           h('span', { class: 'soft' }, ` ${count(version.Running, 'running task')}`),
+                          version.Services.length > 0 && [': ', serviceLinks(version.Services.map(one => one.Name))],
+                          version.OutdatedServices && ['; old tasks of ', serviceLinks(version.OutdatedServices)],
                       ),
                   ),
           )
@@ -178,7 +177,7 @@ export const secretsView = listView(
     'secret',
     'Secrets',
     'api/secrets',
-    fileColumns,
+    fileColumns('Secret'),
     one => one.Spec.Name,
     (one, answer) => versions(answer),
 );
@@ -193,7 +192,7 @@ export const configsView = listView(
     'config',
     'Configs',
     'api/configs',
-    fileColumns,
+    fileColumns('Config'),
     one => one.Spec.Name,
     (one, answer) => [
         h('pre', { class: 'output', tabindex: 0, 'aria-label': 'Content' }, textOf(one.Spec.Data)),

@@ -1,7 +1,9 @@
 /** HTTP requests between the gateway and services, as a graph and as a table. It polls only while it is visible. */
 import { Answer } from './answer.js';
 import { Size, edgeOf, layOut } from './callgraph.js';
+import { serviceNamed } from './cluster.js';
 import { Growth, filterField, table } from './controls.js';
+import { serviceFilter, textFilter } from './filter.js';
 import { link, remembered } from './route.js';
 import { now, read } from './server.js';
 import { h, redraw } from './view.js';
@@ -18,6 +20,11 @@ const Interval = 4_000;
 
 /** From this share of 5xx responses on, a call is marked as failing. */
 const FailingShare = 0.01;
+
+/** Nodes measure only while someone looks. A shorter window has too few requests, unless it has that many. */
+const MinSample = { seconds: 10, requests: 100 };
+
+const Measuring = 'measuring…';
 
 /** @type {Record<string, string>} */
 const Titles = { '(gateway)': 'Gateway', '(other)': 'Other callers' };
@@ -37,31 +44,45 @@ const percent = (/** @type {Rates} */ rates) => `${Number((share(rates) * 100).t
 const latency = time =>
     time === undefined ? '–' : time >= 1000 ? `${digits.format(time / 1000)} s` : `${Number(time.toPrecision(2))} ms`;
 
-/** @param {Rates} rates */
-const summary = rates =>
-    rates.Requests > 0 ? `${digits.format(rates.Requests)}/s · ${percent(rates)} · ${latency(rates.P95Ms)}` : 'idle';
+/** @param {Call} call */
+function summary({ rates, isMeasuring }) {
+    if (isMeasuring) return Measuring;
+    if (rates.Requests === 0) return 'idle';
+    return `${digits.format(rates.Requests)}/s · ${percent(rates)} · ${latency(rates.P95Ms)}`;
+}
 
-/** @param {Rates} rates */
-const spoken = rates =>
-    rates.Requests > 0
-        ? `${digits.format(rates.Requests)} requests per second, ${percent(rates)} errors, P95 ${latency(rates.P95Ms)}`
-        : 'idle';
+/** @param {Call} call */
+function spoken(call) {
+    const { rates, isMeasuring } = call;
+    if (isMeasuring || rates.Requests === 0) return summary(call);
+    const count = digits.format(rates.Requests);
+    return `${count} requests per second, ${percent(rates)} errors, P95 ${latency(rates.P95Ms)}`;
+}
 
-/** @type {{title: string, isNumber?: boolean, cell: (call: Call) => unknown}[]} */
+/** @param {Call} call */
+const styleOf = ({ rates, isMeasuring }) =>
+    isMeasuring || rates.Requests === 0 ? 'idle' : share(rates) >= FailingShare ? 'failing' : '';
+
+/** @typedef {{title: string, isNumber?: boolean, cell: (call: Call) => unknown}} Column */
+
+/** @type {(title: string, cell: (rates: Rates) => unknown, placeholder?: string) => Column} */
+const figure = (title, cell, placeholder = '–') => ({
+    title,
+    isNumber: true,
+    cell: call => (call.isMeasuring ? placeholder : cell(call.rates)),
+});
+
+/** @type {Column[]} */
 const Columns = [
     { title: 'Service', cell: call => nameCell(call.to) },
     { title: 'Caller', cell: call => nameCell(call.from) },
-    { title: 'Requests/s', isNumber: true, cell: call => digits.format(call.rates.Requests) },
-    {
-        title: 'Errors',
-        isNumber: true,
-        cell: call => h('span', { class: share(call.rates) >= FailingShare ? 'bad' : null }, percent(call.rates)),
-    },
-    { title: 'P50', isNumber: true, cell: call => latency(call.rates.P50Ms) },
-    { title: 'P95', isNumber: true, cell: call => latency(call.rates.P95Ms) },
-    { title: 'P99', isNumber: true, cell: call => latency(call.rates.P99Ms) },
-    { title: 'Retries/s', isNumber: true, cell: call => digits.format(call.rates.Retries) },
-    { title: 'Limited/s', isNumber: true, cell: call => digits.format(call.rates.Limited) },
+    figure('Requests/s', rates => digits.format(rates.Requests), Measuring),
+    figure('Errors', rates => h('span', { class: share(rates) >= FailingShare ? 'bad' : null }, percent(rates))),
+    figure('P50', rates => latency(rates.P50Ms)),
+    figure('P95', rates => latency(rates.P95Ms)),
+    figure('P99', rates => latency(rates.P99Ms)),
+    figure('Retries/s', rates => digits.format(rates.Retries)),
+    figure('Limited/s', rates => digits.format(rates.Limited)),
 ];
 
 const focusTable = () => document.getElementById('calls')?.focus();
@@ -79,7 +100,7 @@ export function trafficView() {
     };
 
     function draw() {
-        /** @type {{Services: ServiceTraffic[], Warnings: string[]} | undefined} */
+        /** @type {{Services: ServiceTraffic[], Warnings: string[], WindowSeconds?: number} | undefined} */
         const traffic = answer.get(document.hidden ? 'hidden' : Math.floor(now() / Interval));
         return h(
             'div',
@@ -88,25 +109,38 @@ export function trafficView() {
             h(
                 'div',
                 { role: 'status' },
-                answer.problem && h('p', { class: 'why bad' }, answer.problem),
+                !traffic && answer.problem && h('p', { class: 'why bad' }, answer.problem),
                 traffic?.Warnings.map(warning => h('p', { class: 'why warn' }, capital(warning))),
             ),
-            traffic ? content(traffic.Services) : !answer.problem && h('p', { class: 'empty' }, 'Loading…'),
+            traffic
+                ? content(traffic.Services, traffic.WindowSeconds)
+                : !answer.problem && h('p', { class: 'empty' }, 'Loading…'),
         );
     }
 
-    /** @param {ServiceTraffic[]} services */
-    function content(services) {
+    /**
+     * @param {ServiceTraffic[]} services
+     * @param {number | undefined} seconds the time that the rates cover
+     */
+    function content(services, seconds) {
         if (services.length === 0)
             return h('p', { class: 'empty' }, 'Requests appear here once a service has a --domain or an --http-port.');
-        const filter = remembered('filter').trim().toLowerCase();
-        const matches = (/** @type {string} */ id) => titleOf(id).toLowerCase().includes(filter);
+        const filter = remembered('filter').trim();
+        const [fitsService, fitsText] = [serviceFilter(filter), textFilter(filter)];
+        const matches = (/** @type {string} */ id) => {
+            const service = filter && serviceNamed(id);
+            return service ? fitsService(service) : fitsText(titleOf(id));
+        };
+        const isSmall = (/** @type {Rates} */ rates) =>
+            seconds !== undefined && seconds < MinSample.seconds && rates.Requests * seconds < MinSample.requests;
+        const period = seconds === undefined ? '' : `, over the last ${Math.round(seconds)} s`;
         const calls = services
             .flatMap(service =>
                 service.Callers.map(caller => ({
                     from: caller.Kind === 'service' ? caller.Name : `(${caller.Kind})`,
                     to: service.Name,
                     rates: caller.Rates,
+                    isMeasuring: isSmall(caller.Rates),
                 })),
             )
             .filter(call => matches(call.from) || matches(call.to))
@@ -118,8 +152,8 @@ export function trafficView() {
             h(
                 'div',
                 { class: 'tools' },
-                filterField('service'),
-                h('span', { class: 'soft' }, 'Each call shows requests per second · share of 5xx · P95 latency.'),
+                filterField('web, node:host1'),
+                h('span', { class: 'soft' }, `Requests per second · share of 5xx · P95 latency${period}`),
                 h('button', { class: 'small', onclick: focusTable }, 'Go to table'),
             ),
             ids.length > 0 && graph(ids, calls, new Map(services.map(service => [service.Name, service]))),
@@ -147,9 +181,9 @@ export function trafficView() {
                 ...edgeOf(/** @type {Box} */ (boxes.get(call.from)), box, index),
                 key: `${call.from} ${call.to}`,
                 // Curves that run together cannot be traced, so a label names its caller.
-                label: (isService(call.from) ? `${shorten(call.from)}: ` : '') + summary(call.rates),
+                label: (isService(call.from) ? `${shorten(call.from)}: ` : '') + summary(call),
                 kinds: [
-                    call.rates.Requests === 0 ? 'idle' : share(call.rates) >= FailingShare ? 'failing' : '',
+                    styleOf(call),
                     boxes.has(active) && active !== call.from && active !== call.to ? 'faded' : '',
                 ].join(' '),
             })),
@@ -192,7 +226,7 @@ export function trafficView() {
         const label = [
             titleOf(box.id),
             ejected > 0 && `Ejected tasks: ${service?.EjectedTasks.join(', ')}`,
-            ...box.calls.map(call => `From ${titleOf(call.from)}: ${spoken(call.rates)}`),
+            ...box.calls.map(call => `From ${titleOf(call.from)}: ${spoken(call)}`),
             callees.length > 0 && `Calls ${callees.join(', ')}`,
         ]
             .filter(Boolean)

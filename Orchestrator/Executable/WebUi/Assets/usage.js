@@ -31,7 +31,7 @@ async function ask() {
                 take(await read('api/swarmnet/v1/usage'));
                 usage.problem = '';
             } catch (error) {
-                usage.problem = error.message;
+                Object.assign(usage, { tasks: new Map(), nodes: new Map(), problem: error.message });
             }
         redraw();
         const took = performance.now() - began;

@@ -11,7 +11,7 @@ import { ago, byName, bytes, capital, count, fullMoment, lasting } from './words
 /**
  * @typedef {{LastBackup?: string, NextBackup?: string, Overdue?: boolean, Failures?: number, Error?: string,
  *     Warning?: string, LastRestore?: string, RestoreError?: string, NotProven?: string}} Backup
- * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State', string>
+ * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State' | 'EngineName' | 'CreatedAt', string>
  *     & {UsedBy?: string[], Operation?: string, Warning?: string, Advice?: string}} Copy
  * @typedef {{To: string, Phase: string, Message?: string, Bytes?: number, TotalBytes?: number}} Move
  * @typedef {{Name: string, Copies: Copy[], Backup?: Backup, Move?: Move}} Volume
@@ -40,6 +40,7 @@ const Columns = [
         cell: ({ copy, move, isCurrent }) => [
             badge(copy.State, Kinds[copy.State]),
             copy.Operation && [' ', badge(copy.Operation, 'busy')],
+            copy.State === 'stale' && note(`Docker volume ${copy.EngineName}, created ${fullMoment(copy.CreatedAt)}`),
             note(copy.Warning),
             note(copy.Advice),
             isCurrent && move && note(moveText(move)),
@@ -59,7 +60,7 @@ const Columns = [
 ];
 
 /** @param {string | undefined} text */
-const note = text => text && h('div', { class: 'soft' }, capital(text));
+export const note = text => text && h('div', { class: 'soft' }, capital(text));
 
 /** @param {Move} move */
 function moveText({ To, Phase, Message, Bytes, TotalBytes }) {
@@ -107,6 +108,7 @@ export function copyTable(volumes, growth, empty) {
 export function volumesView() {
     const growth = new Growth();
     const list = new Answer(() => read('api/swarmnet/v1/volumes'));
+    const policies = new Answer(() => read('api/swarmnet/v1/volume-backups'), 'read volume-backup');
 
     function draw() {
         /** @type {Volume[] | undefined} */
@@ -114,6 +116,12 @@ export function volumesView() {
         const rows = (all ?? [])
             .filter(volume => textFilter(remembered('filter'))(volume.Name))
             .sort((a, b) => byName(a.Name, b.Name));
+        /** @type {{Volume: string, Status?: Backup[]}[]} */
+        const allPolicies = policies.get(Math.floor(now() / Interval)) ?? [];
+        const removed = allPolicies
+            .filter(({ Volume, Status }) => !Status?.length && !Volume.includes('{{'))
+            .map(policy => policy.Volume)
+            .filter(name => textFilter(remembered('filter'))(name));
         return h(
             'div',
             null,
@@ -126,6 +134,13 @@ export function volumesView() {
                       all.length > 0 ? 'No volumes match the filter.' : 'No service has used a named local volume.',
                   )
                 : h('p', { class: 'empty' }, list.problem || 'Loading…'),
+            removed.length > 0
+                && h(
+                    'p',
+                    { class: 'why' },
+                    'These volumes do not exist, but have a backup policy and may have snapshots: ',
+                    removed.map((name, i) => [i > 0 && ', ', link(['volumes', name], null, name)]),
+                ),
             all?.some(volume => !volume.Backup)
                 && h('p', { class: 'soft' }, `To set up backups: ${commandLine(['volume', 'backup', '--help'])}`),
         );
