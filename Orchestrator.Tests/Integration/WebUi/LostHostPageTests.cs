@@ -68,6 +68,7 @@ internal sealed class LostHostPageTests
         await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "running", Exact = true })).ToHaveCountAsync(2);
         await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "unknown", Exact = true })).ToHaveCountAsync(2);
         await Expect(page.GetByText("Node host2 is down. Last reported state: running")).ToHaveCountAsync(2);
+        await Expect((await OpenAsync("services/api/history")).GetByText("2 running")).ToBeVisibleAsync();
     }
 
     [Test]
@@ -126,7 +127,9 @@ internal sealed class LostHostPageTests
     {
         await using DaemonGroup managers = [.. await Task.WhenAll(StartDaemonAsync("first"), StartDaemonAsync("second"))];
         await managers.FormAsync();
-        await managers[0].Api.CreateAsync(ServiceSpecs.Service("web", 2, "sleep", "6000"));
+        var service = ServiceSpecs.Service("web", 2, "sleep", "6000");
+        service["Labels"] = new JsonObject { ["com.docker.stack.namespace"] = "shop" };
+        await managers[0].Api.CreateAsync(service);
         await managers[0].Api.WaitRunningAsync("web", 2);
         var name = GroupReadings.Leader(await managers[0].Api.ReadAsync("/nodes"));
         var (leader, survivor) = (managers.Single(one => one.Hostname == name), managers.Single(one => one.Hostname != name));
@@ -140,6 +143,8 @@ internal sealed class LostHostPageTests
         await page.ReloadAsync();
         await ExpectLossAsync();
         await PageBrowser.CheckWidthsAsync(page, "no-quorum");
+        await page.GetByRole(AriaRole.Link, new() { Name = "Stacks" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Row, new() { Name = "shop" })).ToContainTextAsync("unknown");
 
         async Task ExpectLossAsync()
         {

@@ -67,7 +67,7 @@ internal sealed class OfferedActionTests
         await AdministerAsync("service create -q --name idle --replicas 0 sleep 999");
         await AdministerAsync("service create -d --name job --mode replicated-job --replicas 0 true");
         await AdministerAsync("service create -d --name picky --constraint node.labels.room==4 sleep 999");
-        await TryAsync("services/picky", "retried when", "Apply fix", "node update --label-add room=4 host1");
+        await TryAsync("services/picky", "Copy", "Apply fix", "node update --label-add room=4 host1");
         await TryAsync("services/web", "1/1", "Scale", "service scale web=2", ("Tasks", "2"));
         await TryAsync("services/idle", "0/0", "Restart", "service update --force idle");
         await TryAsync("services/idle", "0/0", "Update image", "service update --image=/bin/sleep idle", ("Image", "/bin/sleep"));

@@ -30,6 +30,7 @@ export class Logs {
     problem = '';
     lines = 0;
     ended = false;
+    #isAnswered = false;
     /** Lines that were removed to stay within the limit. */
     #dropped = 0;
     /** What the server says is missing, with the time of each text. Every new attempt repeats it. */
@@ -119,6 +120,7 @@ export class Logs {
 
     #status() {
         if (this.problem) return h('p', { class: 'bad' }, this.problem);
+        if (!this.#isAnswered && this.lines === 0) return h('p', { class: 'soft' }, 'Loading…');
         const none = `No lines${this.search && !this.#terminal ? ' match the search' : ''}${this.ended ? '' : ' yet'}.`;
         const limit =
             `Only the newest ${number(this.lines - this.#dropped)} of ${number(this.lines)} lines are shown. `
@@ -177,6 +179,7 @@ export class Logs {
         this.#stop = new AbortController();
         this.#newest = { time: '', lines: 0 };
         this.#notices.clear();
+        this.#isAnswered = false;
         const end = this.#stop.signal;
         keepReading(
             ({ signal }, goesOn) => this.#listen(signal, end, goesOn),
@@ -207,6 +210,7 @@ export class Logs {
         }
         if (!this.#newest.time) this.#clear();
         Object.assign(this, { problem: '', ended: false });
+        this.#isAnswered = true;
         redraw();
         let waiting = [];
         const flush = () => {

@@ -117,7 +117,9 @@ async function* audit({ since, until, stack, text }, warn, signal) {
             yield {
                 time: Date.parse(entry.Time),
                 source: entry.User,
-                text: `${entry.Action || entry.Request} ${entry.Target}: ${entry.Result}, from ${entry.From}`,
+                text:
+                    `${entry.Action || entry.Request}${entry.Target && ` ${entry.Target}`}: `
+                    + `${entry.Result}, from ${entry.From}`,
                 isError: entry.Status >= 400,
             };
 }

@@ -115,7 +115,12 @@ export function serviceView([name]) {
                 if (charts?.path !== `services/${service.ID}`) charts = new UsageCharts(`services/${service.ID}`);
                 return charts.draw();
             case 'history':
-                return history(service, revisions.get(service.Version.Index), revisions.problem);
+                // The counts of running tasks change without a new version.
+                return history(
+                    service,
+                    revisions.get(`${service.Version.Index} ${Math.floor(now() / Fresh)}`),
+                    revisions.problem,
+                );
             case 'settings':
                 return settings(service, networks.get('once'));
             default:

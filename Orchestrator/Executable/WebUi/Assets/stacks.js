@@ -5,7 +5,7 @@ import { textFilter } from './filter.js';
 import { problems } from './problems.js';
 import { link, remembered } from './route.js';
 import { canDeploy } from './server.js';
-import { stackOf } from './states.js';
+import { countOf, isJob, stackOf } from './states.js';
 import { h } from './view.js';
 import { ago, byName, count } from './words.js';
 
@@ -42,8 +42,11 @@ function stateOf(name, services) {
             problem.Kind === 'deployment' ? 'deployment failed' : 'needs attention',
             problem.Severity === 'critical' ? 'bad' : 'warn',
         );
+    const counts = services.filter(service => !isJob(service) && !service.OneShot).map(countOf);
+    const lacking = counts.filter(({ running, wanted }) => running < wanted);
+    if (lacking.some(({ unknown }) => unknown > 0)) return badge('unknown', 'warn');
     const isPending = ({ Rollout }) => Rollout?.State === 'pending' && !Rollout.Code;
-    return services.some(isPending) ? badge('converging', 'busy') : badge('OK', 'good');
+    return lacking.length > 0 || services.some(isPending) ? badge('converging', 'busy') : badge('OK', 'good');
 }
 
 export function stacksView() {

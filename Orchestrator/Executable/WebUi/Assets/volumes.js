@@ -52,7 +52,7 @@ const Columns = [
         cell: ({ copy }) =>
             (copy.UsedBy ?? []).map((task, i) => [
                 i > 0 && ', ',
-                link(['services', task.slice(0, task.lastIndexOf('.'))], null, task),
+                link(['services', task.slice(0, task.lastIndexOf('.'))], { class: 'unbroken' }, task),
             ]),
     },
     { title: 'Last backup', isLong: true, cell: row => row.isCurrent && lastBackup(row.backup) },

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Services;
 using Orchestrator.Manager.Api.Common;
 
@@ -9,7 +10,8 @@ internal static class RevisionMapper
     public static IReadOnlyList<RevisionDto> ToDto(StateSnapshot state, Service service, bool showsValues)
     {
         var all = state.RevisionsOf(service.Id).ToArray();
-        var running = state.TasksOf(service.Id).Values.Where(task => task.Status.State == TaskState.Running)
+        var running = state.TasksOf(service.Id).Values
+            .Where(task => task.Status.State == TaskState.Running && !NodeEviction.IsNodeLost(state, task))
             .CountBy(task => task.Revision).ToDictionary();
         return
         [
