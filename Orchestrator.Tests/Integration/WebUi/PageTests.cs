@@ -169,7 +169,6 @@ internal sealed class PageTests
             secrets:
               key: { file: ./key.txt }
             """);
-        await Expect(page.GetByText("Missing file key.txt")).ToBeVisibleAsync();
         await page.Button("Preview and deploy").ClickAsync();
         await Expect(page.Preview()).ToContainTextAsync("key.txt");
         await Expect(page.Confirmation()).ToBeDisabledAsync();
@@ -180,7 +179,7 @@ internal sealed class PageTests
         {
             Name = "key.txt", MimeType = "text/plain", Buffer = "open sesame"u8.ToArray(),
         });
-        await Expect(page.GetByText("Missing file")).ToHaveCountAsync(0);
+        await Expect(page.Button("Remove the file key.txt")).ToBeVisibleAsync();
         await page.Button("Preview and deploy").ClickAsync();
         await Expect(page.Preview()).ToContainTextAsync("+ service shop_worker");
         Assert.That((await _daemon.Api.ReadAsync("/services")).AsArray(), Is.Empty, "it only tells");
@@ -232,9 +231,11 @@ internal sealed class PageTests
         await page.DropAsync(folder);
         await Expect(page.GetByLabel("Stack name")).ToHaveValueAsync("shop");
         await Expect(page.GetByLabel("Compose file")).ToHaveValueAsync(new Regex("^services:"));
-        await Expect(page.GetByRole(AriaRole.Button, new() { NameRegex = new Regex("^Remove the file ") })).ToHaveCountAsync(2);
+        var sent = "";
+        page.Request += (_, request) => sent += request.PostData;
         await page.Button("Preview and deploy").ClickAsync();
         await page.ConfirmAsync();
+        Assert.That(sent, Does.Contain("key.bin").And.Not.Contain(".code"));
         await Eventually.Get("what the task has of its files",
             async () => (await _daemon.SwarmnetAsync("service", "logs", "--raw", "shop_worker")).Succeeded(),
             log => log == "Zoë\n 00 ff fe 0a");
@@ -245,12 +246,14 @@ internal sealed class PageTests
     {
         var compose = Path.Combine(_daemon.Scratch, "stack.yaml");
         var site = Path.Combine(_daemon.Scratch, "site.txt");
-        await File.WriteAllTextAsync(compose, "services: {}\nconfigs:\n  site: { file: ./conf/site.txt }\n  more: { file: more.txt }\n");
+        await File.WriteAllTextAsync(compose, "services: {web: {image: sh, configs: [site, more]}}\nconfigs:\n  site: { file: ./conf/site.txt }\n  more: { file: more.txt }\n");
         await File.WriteAllTextAsync(site, "hello");
         var page = await OpenAsync("deploy");
         await page.DropAsync(compose, site);
-        await Expect(page.GetByText("Missing file more.txt")).ToBeVisibleAsync();
-        await Expect(page.GetByText("Missing file")).ToHaveCountAsync(1);
+        await page.GetByLabel("Stack name").FillAsync("loose");
+        await page.Button("Preview and deploy").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("more.txt");
+        await Expect(page.Preview()).Not.ToContainTextAsync("site.txt");
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
@@ -59,6 +60,104 @@ internal sealed class PreviewPageTests
             "site", ("compose.yaml", Compose($"volumes: ['./html:{target}:ro']", replicas: 1)), ("html/cgi/run", "#!/bin/sh\necho served\n")));
         await DeployAsync(page);
         Assert.That(await RunAsync("exec", "site_web", $"{target}/cgi/run"), Is.EqualTo("served"));
+    }
+
+    [Test]
+    public async Task Every_path_that_the_deployment_reads_is_sent_however_it_is_written()
+    {
+        var page = await OpenAsync("deploy");
+        await page.DropAsync(Project(
+            "paths",
+            ("compose.yaml", "include: [part/more.yaml]\n" + Compose(
+                "env_file: 'env/${E}.env', volumes: ['./my site:/a:ro', '${D}:/b:ro', '${PWD}/pw:/c:ro']")),
+            ("part/more.yaml", "services: {more: {image: sleep, network_mode: none, volumes: ['./conf:/d:ro'], deploy: {replicas: 0}}}"),
+            (".env", "E=live\nD=./data"), ("env/live.env", "NAME=live"),
+            ("my site/a", "a"), ("data/b", "b"), ("pw/c", "c"), ("part/conf/d", "d"), ("unused/e", "e")));
+        var sent = "";
+        page.Request += (_, request) => sent = request.PostData ?? sent;
+        await DeployAsync(page);
+        Assert.That(
+            JsonNode.Parse(sent)!["Files"]!.AsObject().Select(file => file.Key),
+            Is.EquivalentTo(["compose.yaml", "part/more.yaml", ".env", "env/live.env", "my site/a", "data/b", "pw/c", "part/conf/d"]));
+        Assert.That(await MountTypesAsync("paths_web"), Does.Not.Contain("bind"));
+    }
+
+    [Test]
+    public async Task A_mounted_folder_or_file_is_added_to_a_pasted_draft()
+    {
+        var text = Compose("volumes: ['./rules:/a:ro', './conf/site.conf:/b:ro']");
+        var page = await OpenAsync("deploy");
+        await page.GetByLabel("Stack name").FillAsync("parts");
+        await page.GetByLabel("Compose file").FillAsync(text);
+        await page.DropAsync(Project("rules", ("alerts.yml", "groups: []")));
+        await Expect(page.Button("Remove the file rules/alerts.yml")).ToBeVisibleAsync();
+        await page.Locator("input[type=file]").SetInputFilesAsync($"{Project("loose", ("site.conf", "listen 80"))}/site.conf");
+        await Expect(page.Button("Remove the file site.conf")).ToBeVisibleAsync();
+        var sent = "";
+        page.Request += (_, request) => sent = request.PostData ?? sent;
+        await DeployAsync(page);
+        Assert.That(
+            JsonNode.Parse(sent)!["Files"]!.AsObject().Select(file => file.Key),
+            Is.EquivalentTo(["compose.yaml", "rules/alerts.yml", "conf/site.conf"]));
+    }
+
+    [Test]
+    public async Task A_skipped_folder_matters_only_if_it_is_mounted()
+    {
+        var page = await OpenAsync("deploy");
+        await page.DropAsync(Project("modules", ("compose.yaml", Compose("volumes: ['.:/app:ro']")), ("node_modules/a", "a")));
+        await page.Button("Preview and deploy").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("node_modules is needed, but was skipped");
+        await page.Keyboard.PressAsync("Escape");
+        await page.DropAsync(Project("modules", ("compose.yaml", Compose())));
+        await Expect(page.GetByLabel("Compose file")).ToHaveValueAsync(Compose());
+        await DeployAsync(page);
+    }
+
+    [TestCase("Keep the files", "kept")]
+    [TestCase("Remove all files", "none")]
+    public async Task A_replaced_text_gets_the_previous_files_only_on_request(string choice, string hostname)
+    {
+        var page = await OpenAsync("deploy");
+        await page.DropAsync(Project($"paste-{hostname}", ("compose.yaml", Compose()), (".env", "NAME=kept")));
+        await Expect(page.Button("Remove the file .env")).ToBeVisibleAsync();
+        await page.GetByLabel("Compose file").FillAsync(Compose("hostname: '${NAME:-none}'"));
+        await Expect(page.Button("Preview and deploy")).ToBeDisabledAsync();
+        await page.Button(choice).ClickAsync();
+        await DeployAsync(page);
+        Assert.That(await InspectAsync($"paste-{hostname}_web", "{{.Spec.TaskTemplate.ContainerSpec.Hostname}}"), Is.EqualTo(hostname));
+    }
+
+    [Test]
+    public async Task A_plan_with_the_same_text_is_another_plan_if_its_service_has_changed()
+    {
+        await RunAsync("service", "create", "-q", "--name", "same", "--replicas", "0", "--env", "KEY=one", "sleep", "999");
+        await RunAsync("service", "update", "-q", "--env-add", "KEY=two", "same");
+        var page = await OpenAsync("services/same");
+        await page.Button("Roll back").ClickAsync();
+        await Expect(page.Confirmation()).ToBeEnabledAsync();
+        await RunAsync("service", "update", "-q", "--env-add", "KEY=six", "same");
+        await page.Confirmation().ClickAsync();
+        await Expect(page.OpenDialog()).ToContainTextAsync("so nothing was run");
+        Assert.That(await InspectAsync("same", "{{.Spec.TaskTemplate.ContainerSpec.Env}}"), Does.Contain("six"));
+    }
+
+    [Test]
+    public async Task The_plans_of_a_stack_count_its_tasks_and_an_object_in_use_has_no_removal()
+    {
+        const string Config = "\nconfigs: {note: {content: text}}";
+        await DeployAsync("counted", Compose("hostname: one, configs: [note]", replicas: 2) + Config);
+        await DeployAsync("counted", Compose("hostname: two, configs: [note]", replicas: 2) + Config);
+        var page = await OpenAsync("stacks/counted");
+        await page.Button("Roll back to this revision").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("counted_web: 2 of 2 tasks would be replaced");
+        await page.Keyboard.PressAsync("Escape");
+        await page.Button("Remove").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("counted_web: 2 tasks would stop");
+
+        page = await OpenAsync("configs?filter=counted");
+        await Expect(page.Button("Rotate counted_note")).ToBeVisibleAsync();
+        await Expect(page.Button("Remove")).ToHaveCountAsync(0);
     }
 
     [Test]

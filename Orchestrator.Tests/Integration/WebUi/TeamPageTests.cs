@@ -65,12 +65,13 @@ internal sealed class TeamPageTests
         await Expect(page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button)).ToHaveTextAsync(["1h", "6h", "24h", "7d", "14d"]);
         await Link(page, "web").ClickAsync();
         await Expect(page.GetByText("1/1")).ToBeVisibleAsync();
-        await Expect(Button(page, "Scale")).ToHaveCountAsync(writes ? 1 : 0);
+        await Expect(Button(page, "Scale")).ToHaveCountAsync(0); // only administrators control a process node's tasks
         await Link(page, "web.1").ClickAsync();
         await Expect(page.GetByText("No lines yet.")).ToBeVisibleAsync();
-        await Expect(Button(page, "Open terminal")).ToHaveCountAsync(writes ? 1 : 0);
+        await Expect(Button(page, "Open terminal")).ToHaveCountAsync(0);
         await Link(page, "Secrets").ClickAsync();
         await Expect(page.GetByText("There are no secrets.")).ToBeVisibleAsync();
+        await Expect(Button(page, "Create a secret")).ToHaveCountAsync(writes ? 1 : 0);
         if (role == "operator")
         {
             await Link(page, "Audit log").ClickAsync();

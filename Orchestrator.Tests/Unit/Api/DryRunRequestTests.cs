@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -39,6 +40,21 @@ public sealed class DryRunRequestTests
             $"/dry-run/nodes/{node.Id}/update?version={node.Meta.Version}", """{"Role":"manager","Availability":"drain"}""");
         Assert.That(Describe(response), Is.EqualTo($"update node manager1: ; remove task web.1: {outcome}"));
         Assert.That(_host.State.Node(FakeNode.Id), Is.SameAs(node));
+    }
+
+    [Test]
+    public async Task A_plan_keeps_its_identity_while_tasks_change_but_not_for_another_service_of_that_name()
+    {
+        var first = await IdentityAsync();
+        await _host.AddTaskAsync(_web, 2, TaskState.Failed, FakeNode.Id.Value);
+        await _host.CreateServiceAsync("other");
+        Assert.That(await IdentityAsync(), Is.EqualTo(first));
+        await _host.SendAsync("DELETE", "/v1.44/services/web");
+        await _host.CreateServiceAsync("web");
+        Assert.That(await IdentityAsync(), Is.Not.EqualTo(first));
+
+        async Task<string?> IdentityAsync() =>
+            (string?)JsonNode.Parse((await _host.SendAsync("DELETE", "/dry-run/v1.44/services/web")).Body)!["Id"];
     }
 
     [Test]

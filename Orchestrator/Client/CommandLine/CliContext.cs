@@ -39,7 +39,7 @@ public sealed record CliContext
     /// <summary>The command prints what its first change would do, and ends.</summary>
     public bool IsDryRun { get; init; }
 
-    /// <summary>Receives the identity of a stack's plan in a dry run.</summary>
+    /// <summary>Receives the identity of a dry run's plan.</summary>
     public Action<string?> OnPlanned { get; init; } = _ => { };
 
     /// <summary>The identity that a stack's plan must have; null accepts any.</summary>

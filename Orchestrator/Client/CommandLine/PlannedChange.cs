@@ -20,6 +20,7 @@ internal static class PlannedChange
 
     public static int Write(Invocation cli, DryRunDto plan)
     {
+        cli.Context.OnPlanned(plan.Id);
         foreach (var warning in plan.Warnings)
             cli.WarnOnce(warning);
         foreach (var change in plan.Changes)

@@ -10,6 +10,9 @@ public sealed record DryRunDto
     /// <summary>Tells this response from that of a request which changes nothing anyway.</summary>
     public const string Header = "X-Swarmnet-Dry-Run";
 
+    /// <summary>Identifies the stored objects that would change, which equal descriptions do not.</summary>
+    public string? Id { get; set; }
+
     public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
 
     public IReadOnlyList<string> Warnings { get; set; } = [];

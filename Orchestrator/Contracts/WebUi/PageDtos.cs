@@ -79,6 +79,10 @@ public sealed record CommandOutputDto
 
     /// <summary>With the exit code of a dry run that has succeeded: identifies its result.</summary>
     public string? Plan { get; set; }
+
+    /// <summary>With the exit code of a dry run: the paths that it did not find and the folders that it listed,
+    /// relative to the project. The browser repeats the dry run if it has more files there.</summary>
+    public IReadOnlyList<string>? Wanted { get; set; }
 }
 
 /// <summary>A snapshot of the cluster, or the changes since the previous message.</summary>

@@ -10,8 +10,8 @@ namespace Orchestrator.Executable.WebUi;
 internal sealed class WebUiCommandRun(
     string[] arguments, UploadedProject project, ApiAddress address, string? ns, TimeProvider time)
 {
-    /// <summary>The manager's identity of the last dry run, if that was one of a stack.</summary>
-    private string? _stackPlan;
+    /// <summary>The manager's identity of the last dry run.</summary>
+    private string? _planId;
 
     /// <returns>the last message. Its plan is a digest of the output, and of the manager's identity.</returns>
     public async Task<CommandOutputDto> PlanAsync(Action<CommandOutputDto> write, CancellationToken ct)
@@ -23,15 +23,19 @@ internal sealed class WebUiCommandRun(
                 (chunk.Out is null ? errors : output).Append(chunk.Out ?? chunk.Error);
             write(chunk);
         });
-        var end = await ExecuteAsync(context with { IsDryRun = true, OnPlanned = id => _stackPlan = id }, ct);
-        var digest = SHA256.HashData(Encoding.UTF8.GetBytes($"{_stackPlan}\0{output}\0{errors}"));
-        return end.ExitCode is ExitCode.Ok or ExitCode.Changes ? end with { Plan = Convert.ToHexString(digest) } : end;
+        var end = await ExecuteAsync(context with { IsDryRun = true, OnPlanned = id => _planId = id }, ct);
+        var digest = SHA256.HashData(Encoding.UTF8.GetBytes($"{_planId}\0{output}\0{errors}"));
+        return end with
+        {
+            Plan = end.ExitCode is ExitCode.Ok or ExitCode.Changes ? Convert.ToHexString(digest) : null,
+            Wanted = project.Wanted,
+        };
     }
 
     /// <summary>After a dry run, the manager deploys a stack only if its plan is still the same.</summary>
     /// <returns>the last message</returns>
     public Task<CommandOutputDto> RunAsync(Action<CommandOutputDto> write, CancellationToken ct) =>
-        ExecuteAsync(ContextOf(write) with { ExpectedPlan = _stackPlan }, ct);
+        ExecuteAsync(ContextOf(write) with { ExpectedPlan = _planId }, ct);
 
     private async Task<CommandOutputDto> ExecuteAsync(CliContext context, CancellationToken ct)
     {

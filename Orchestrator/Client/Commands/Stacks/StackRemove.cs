@@ -39,16 +39,7 @@ internal static class StackRemove
         if (items.Count == 0)
             cli.Error.WriteLine($"Nothing found in stack: {stack}");
         if (cli.IsDryRun) // the managers have validated the removal of the services
-            throw new DryRunException(new()
-            {
-                Changes =
-                [
-                    .. items.Select(item => new StackChangeDto
-                    {
-                        Kind = item.Kind, Name = item.Name, Action = StackChangeDto.Remove,
-                    }),
-                ],
-            });
+            throw new DryRunException(await PlanAsync(cli, stack, items, ct));
         var waits = !cli.IsOn("--detach");
         var waitsForServices = waits && items.Any(item => item.Kind == "service");
         var failures = new List<CliException>();
@@ -85,6 +76,27 @@ internal static class StackRemove
             await WaitForTasksAsync(cli, stack, ct);
     }
 
+    private static async Task<DryRunDto> PlanAsync(
+        Invocation cli, string stack, IReadOnlyList<StackItem> items, CancellationToken ct)
+    {
+        var tasks = (await cli.Api.ListTasksAsync([StackNames.Filter(stack)], ct))
+            .Where(task => !TaskStateNames.IsTerminal(task.Status.State)).ToLookup(task => task.ServiceId);
+        return new()
+        {
+            Id = string.Join(' ', items.Select(item => item.Id)),
+            Changes =
+            [
+                .. items.Select(item => new StackChangeDto
+                {
+                    Kind = item.Kind, Name = item.Name, Action = StackChangeDto.Remove,
+                    Summary = item.Kind == StackChangeDto.Service
+                        ? $"{DecisionText.Count(tasks[item.Id].Count(), "task")} would stop"
+                        : null,
+                }),
+            ],
+        };
+    }
+
     private static async Task<IReadOnlyList<StackItem>> ListInRemovalOrderAsync(
         Invocation cli, string stack, CancellationToken ct)
     {
@@ -100,19 +112,22 @@ internal static class StackRemove
         return
         [
             .. policies.Select(obj => new StackItem(
-                "backup policy", obj.Volume, null, api => api.RemoveBackupPolicyAsync(obj.Volume, ct))),
+                "backup policy", obj.Volume, obj.Volume, null, api => api.RemoveBackupPolicyAsync(obj.Volume, ct))),
             .. Sorted(services.Select(obj => new StackItem(
-                "service", obj.Spec.Name ?? obj.Id, obj.Spec.Labels, api => api.RemoveServiceAsync(obj.Id, ct)))),
+                "service", obj.Id, obj.Spec.Name ?? obj.Id, obj.Spec.Labels,
+                api => api.RemoveServiceAsync(obj.Id, ct)))),
             .. Sorted(names.Select(obj => new StackItem(
-                "service name", obj.Spec.Name!, obj.Spec.Labels, api => api.RemoveServiceNameAsync(obj.Id, ct)))),
+                "service name", obj.Id, obj.Spec.Name!, obj.Spec.Labels,
+                api => api.RemoveServiceNameAsync(obj.Id, ct)))),
             .. Sorted(secrets.Select(obj => OfFile(SecretOrConfigClient.Secret, obj))),
             .. Sorted(configs.Select(obj => OfFile(SecretOrConfigClient.Config, obj))),
             .. Sorted(networks.Select(obj => new StackItem(
-                "network", obj.Name, obj.Labels, api => api.RemoveNetworkAsync(obj.Id, ct)))),
+                "network", obj.Id, obj.Name, obj.Labels, api => api.RemoveNetworkAsync(obj.Id, ct)))),
         ];
 
-        StackItem OfFile(ArgumentKind kind, TaskFileDto file) =>
-            new(kind.Name, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
+        StackItem OfFile(ArgumentKind kind, TaskFileDto file) => new(
+            kind.Name, file.Id, file.Spec.Name ?? file.Id, file.Spec.Labels,
+            api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
     /// <summary>Fails before any removal if the managers must keep one service, as during a restore.</summary>
@@ -179,5 +194,6 @@ internal static class StackRemove
     }
 
     private sealed record StackItem(
-        string Kind, string Name, IReadOnlyDictionary<string, string>? Labels, Func<ApiClient, Task> RemoveAsync);
+        string Kind, string Id, string Name, IReadOnlyDictionary<string, string>? Labels,
+        Func<ApiClient, Task> RemoveAsync);
 }

@@ -22,6 +22,7 @@ export const finishedActs = () => finished;
  * @param offer.fields {name, label, value, type, hint, options}; options are pairs of a value and its label
  * @param offer.details() draws more about the change
  * @param offer.files(values) the blobs, by name, that the command finds in its folder
+ * @param offer.addFiles(paths) resolves to true if it has added files that the dry run has asked for
  * @param offer.command(values) words of the command; null while a value is invalid
  * @param offer.needs what makes the values valid
  * @param offer.conflict() resolves to a message if the values rest on something that has changed since the opening
@@ -97,7 +98,7 @@ export function drawAct() {
 
 function inputOf({ offer, values }) {
     const command = offer.command(values);
-    return command && { command, files: offer.files?.(values) ?? new Map() };
+    return command && { command, files: offer.files?.(values) ?? new Map(), addFiles: offer.addFiles };
 }
 
 /** Replaces the preview by that of the present values. */

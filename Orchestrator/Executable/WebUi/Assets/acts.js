@@ -200,7 +200,7 @@ export const removeNode = node => ({
 export const removeThing = (kind, name, id) => ({
     title: `Remove the ${kind} ${name}`,
     permission: `delete ${kind}`,
-    text: `The ${kind} is removed only if no service uses it. This cannot be undone.`,
+    text: 'This cannot be undone.',
     danger: name,
     command: () => [kind, 'rm', named(name, id)],
     verb: 'Remove',

@@ -1,15 +1,6 @@
 /** A compose file, and the files that it names: what would change, then the change itself. */
 import { act } from './act.js';
-import {
-    draft,
-    fileFlags,
-    filesToSend,
-    isStackName,
-    missingFiles,
-    restoreDraft,
-    saveDraft,
-    takeFiles,
-} from './draft.js';
+import { draft, fileFlags, isStackName, projectFiles, restoreDraft, saveDraft, takeFiles } from './draft.js';
 import { filesOf, hasFiles } from './dropped.js';
 import { quotaSummary } from './namespaces.js';
 import { link } from './route.js';
@@ -17,7 +8,7 @@ import { stacks } from './stacks.js';
 import { h, redraw } from './view.js';
 import { bytes } from './words.js';
 
-/** A mounted folder may have thousands. */
+/** A project may have thousands. */
 const MostListed = 20;
 
 export function deployView() {
@@ -28,20 +19,49 @@ export function deployView() {
 /** The dialog keeps the draft as it is now. */
 function deployment(stack) {
     const command = ['stack', 'deploy', ...fileFlags(), ...(draft.prune ? ['--prune'] : []), stack];
-    const files = filesToSend();
-    return { title: `Deploy ${stack}`, command: () => command, files: () => files, verb: 'Deploy' };
+    const project = projectFiles();
+    return {
+        title: `Deploy ${stack}`,
+        command: () => command,
+        files: () => project.sent,
+        addFiles: wanted => project.add(wanted),
+        verb: 'Deploy',
+    };
 }
 
 /** @returns what prevents a deployment; '' if nothing does */
 function obstacle(stack) {
     if (draft.text.trim() === '') return 'Paste or drop a Compose file.';
     if (!isStackName(stack)) return 'Enter the name of the stack.';
+    if (draft.areFilesInDoubt) return 'Keep or remove the files of the previous text.';
     return draft.lacking.length > 0 ? 'Add the missing files again, or remove them from the list.' : '';
+}
+
+function noteReplacement({ target: { value, selectionStart, selectionEnd } }) {
+    const isWhole = value.trim() !== '' && value.slice(selectionStart, selectionEnd).trim() === value.trim();
+    if (isWhole && draft.files.size > 0) draft.areFilesInDoubt = true;
+}
+
+function fileButtons() {
+    function removeAll() {
+        Object.assign(draft, { files: new Map(), areFilesInDoubt: false });
+        set('lacking', []);
+    }
+    return (
+        draft.files.size + draft.lacking.length > 0
+        && h(
+            'div',
+            { class: 'buttons' },
+            draft.areFilesInDoubt && h('button', { onclick: () => set('areFilesInDoubt', false) }, 'Keep the files'),
+            h('button', { onclick: removeAll }, 'Remove all files'),
+        )
+    );
 }
 
 function fileItem(name, note) {
     function remove() {
         draft.files.delete(name);
+        draft.areFilesInDoubt &&= draft.files.size > 0;
         set('lacking', draft.lacking.filter(other => other !== name));
     }
     return h(
@@ -54,9 +74,12 @@ function fileItem(name, note) {
 }
 
 function fileList() {
+    const entries = [...draft.files];
+    const note = text => h('span', { class: 'soft' }, ` ${text} `);
     const items = [
         ...draft.lacking.map(name => fileItem(name, h('span', { class: 'warn' }, ' is missing '))),
-        ...[...draft.files].map(([name, { size }]) => fileItem(name, h('span', { class: 'soft' }, ` ${bytes(size)} `))),
+        ...entries.filter(([, { file }]) => !file).map(([name]) => fileItem(name, note('skipped'))),
+        ...entries.filter(([, { file }]) => file).map(([name, { file }]) => fileItem(name, note(bytes(file.size)))),
     ];
     return [
         items.slice(0, MostListed),
@@ -72,7 +95,7 @@ function draw() {
         { class: 'deploy', ondragover: allowFiles, ondrop: drop },
         h('h1', { tabindex: -1 }, 'Deploy'),
         quotaSummary(),
-        h('p', { class: 'soft' }, 'Paste a Compose file, or drop it here with the files that it refers to.'),
+        h('p', { class: 'soft' }, 'Paste a Compose file, or drop its folder here. Only the files that it uses are sent.'),
         h(
             'div',
             { class: 'columns' },
@@ -116,6 +139,7 @@ function draw() {
                         spellcheck: 'false',
                         placeholder: 'services:\n  web:\n    image: nginx\n    ports: ["80:80"]',
                         oninput: event => set('text', event.target.value),
+                        onbeforeinput: noteReplacement,
                         onkeydown: indent,
                     }),
                 ),
@@ -147,20 +171,8 @@ function draw() {
                         'Remove services that are not in the file',
                     ),
                 ),
-                h(
-                    'ul',
-                    { class: 'plain' },
-                    fileList(),
-                    missingFiles().map(name =>
-                        h(
-                            'li',
-                            { key: `missing ${name}`, class: 'warn' },
-                            'Missing file ',
-                            h('code', null, name),
-                            ': choose it or drop it here.',
-                        ),
-                    ),
-                ),
+                h('ul', { class: 'plain' }, fileList()),
+                fileButtons(),
                 h('p', { role: 'status', class: 'bad' }, draft.problem),
                 h(
                     'div',

@@ -21,11 +21,15 @@ export async function filesOf(transfer) {
         if (one.isDirectory) folders.push([alone ? '' : `${one.name}/`, one]);
         else files.set(one.name, one.isFile ? await fileOf(one) : one);
     // Those further down come last, where the limit may leave some out.
-    for (const [way, folder] of folders)
-        for (const entry of await entriesOf(folder))
-            if (files.size >= MostFiles || entry.name === 'node_modules') skipped.push(way + entry.name);
-            else if (entry.isFile) files.set(way + entry.name, await fileOf(entry));
-            else if (entry.name !== '.git') folders.push([`${way}${entry.name}/`, entry]);
+    for (const [way, folder] of folders) {
+        const entries = folder.name === 'node_modules' && way ? null : await entriesOf(folder);
+        if (!entries || (way && files.size + entries.length > MostFiles)) skipped.push(way.slice(0, -1));
+        else if (entries.length > MostFiles) throw new Error(`${folder.name} has more than ${MostFiles} entries`);
+        else
+            for (const entry of entries)
+                if (entry.isFile) files.set(way + entry.name, await fileOf(entry));
+                else if (entry.name !== '.git') folders.push([`${way}${entry.name}/`, entry]);
+    }
     return { folder: alone ? dropped[0].name : '', files, skipped };
 }
 

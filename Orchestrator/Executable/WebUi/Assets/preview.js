@@ -2,7 +2,8 @@
 import { Refusal, run } from './server.js';
 
 /** @typedef {{text: string, kind: string | null}} Part of a command's output */
-/** @typedef {{command: string[], files: Map<string, Blob>}} Input */
+/** @typedef {(paths: string[]) => Promise<boolean>} AddFiles */
+/** @typedef {{command: string[], files: Map<string, Blob>, addFiles?: AddFiles}} Input */
 
 /** Milliseconds without typing before a dry run starts. */
 const TypingPause = 300;
@@ -34,18 +35,32 @@ export class Preview {
      * @param {Input} input
      * @param {boolean} [waitsForTyping]
      */
-    async load({ command, files }, waitsForTyping = false) {
+    async load(input, waitsForTyping = false) {
         this.clear();
         const { signal } = this.#stop;
         this.isPending = true;
         if (waitsForTyping) await new Promise(resolve => setTimeout(resolve, TypingPause));
         /** @type {Part[]} */
         const output = [];
-        const end = await collect(run(command, files, { DryRun: true }, signal), output).catch(error => ({ error }));
+        const end = await dryRun(input, output, signal).catch(error => ({ error }));
         if (signal.aborted) return;
         this.problem = 'error' in end ? end.error.message : '';
         Object.assign(this, { output, plan: ('Plan' in end && end.Plan) || '', isPending: false });
         this.#changed();
+    }
+}
+
+/**
+ * Each round can reveal more files, as an included Compose file does. It ends because no file is added twice.
+ * @param {Input} input
+ * @param {Part[]} output
+ * @param {AbortSignal} signal
+ */
+async function dryRun({ command, files, addFiles }, output, signal) {
+    for (;;) {
+        const end = await collect(run(command, files, { DryRun: true }, signal), output);
+        if (!(await addFiles?.(end.Wanted ?? []))) return end;
+        output.length = 0;
     }
 }
 
@@ -79,7 +94,7 @@ export async function apply({ command, files }, plan, output, signal, changed) {
 /**
  * @param {AsyncIterable<any>} parts
  * @param {Part[]} output
- * @returns {Promise<{ExitCode: number, Plan?: string}>}
+ * @returns {Promise<{ExitCode: number, Plan?: string, Wanted?: string[]}>}
  */
 async function collect(parts, output, changed = () => {}) {
     for await (const part of parts) {

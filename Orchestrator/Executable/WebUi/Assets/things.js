@@ -9,7 +9,7 @@ import { textFilter } from './filter.js';
 import { link, remembered } from './route.js';
 import { read } from './server.js';
 import { h, redraw } from './view.js';
-import { ago, byName, count } from './words.js';
+import { ago, byName, capital, count } from './words.js';
 
 function listView(kind, title, path, columns, nameOf, more) {
     return () => {
@@ -49,7 +49,7 @@ function listView(kind, title, path, columns, nameOf, more) {
                                   cell: one => [
                                       kind !== 'network' && rotateButton(kind, one),
                                       ' ',
-                                      !one.Ingress
+                                      !isInUse(kind, one)
                                           && actButton(
                                               'Remove',
                                               () => removeThing(kind, nameOf(one), one.ID ?? one.Id),
@@ -141,6 +141,11 @@ const fileUsers = (kind, name) =>
         )
         .map(service => service.Spec.Name)
         .sort(byName);
+
+const isInUse = (kind, one) =>
+    kind === 'network'
+        ? one.Ingress || usersOf(one).length > 0
+        : fileUsers(capital(kind), one.Spec.Name).length > 0;
 
 /** @param kind Secret or Config */
 const fileColumns = kind => [

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;
@@ -10,7 +12,7 @@ namespace Orchestrator.Manager.Api.DryRuns;
 internal static class DryRunChanges
 {
     /// <param name="before">of all namespaces, like <paramref name="after"/></param>
-    public static List<StackChangeDto> Between(StateSnapshot before, StateSnapshot after)
+    public static DryRunDto Between(StateSnapshot before, StateSnapshot after)
     {
         var objects = StateDifference.Between(before, after).Select(key => (
             Old: StoredKinds.Of(key.Table).Find(before, key.Key), Next: StoredKinds.Of(key.Table).Find(after, key.Key)))
@@ -18,14 +20,54 @@ internal static class DryRunChanges
         var files = objects.Select(pair => pair.Next ?? pair.Old).OfType<SecretOrConfig>()
             .DistinctBy(file => (file is Secret, file.Name)).Select(file => OfFile(before, after, file));
         var others = objects.Select(pair => Describe(after, pair.Old, pair.Next));
-        return
-        [
-            .. files.Concat(others).OfType<StackChangeDto>()
-                .OrderBy(change => change.Kind, StringComparer.Ordinal)
-                .ThenBy(change => change.Name, StringComparer.Ordinal),
-            .. objects.Select(pair => pair.Old).OfType<Node>()
-                .SelectMany(node => DisplacedTasks.Of(before, after, node.Id)),
-        ];
+        return new()
+        {
+            Id = IdentityOf(objects.Select(pair => pair.Old)),
+            Changes =
+            [
+                .. files.Concat(others).OfType<StackChangeDto>()
+                    .OrderBy(change => change.Kind, StringComparer.Ordinal)
+                    .ThenBy(change => change.Name, StringComparer.Ordinal),
+                .. objects.Select(pair => pair.Old).OfType<Node>()
+                    .SelectMany(node => DisplacedTasks.Of(before, after, node.Id)),
+            ],
+        };
+    }
+
+    /// <summary>Adds the changed fields and the effect on tasks.</summary>
+    /// <param name="after">the view of the service's namespace</param>
+    /// <param name="next">null for a removal</param>
+    public static StackChangeDto OfService(StateSnapshot after, StackChangeDto change, Service old, Service? next)
+    {
+        if (next is null)
+        {
+            var running = after.TasksOf(old.Id).Values.Count(task => !task.Status.State.IsTerminal());
+            return change with { Summary = $"{Tasks(running)} would stop" };
+        }
+        var plan = RevisionMapper.ToDto(after, old, next, warnings: null);
+        var removed = next.Spec.Mode.Kind == ModeKind.Replicated && next.Spec.Mode.Replicas < old.Spec.Mode.Replicas
+            ? plan.Tasks - (int)next.Spec.Mode.Replicas
+            : 0;
+        return change with
+        {
+            Fields = plan.Changes,
+            Resumes = old.UpdateStatus is { IsPaused: true } && next.UpdateStatus is { State: UpdateState.Updating },
+            Summary = plan.RunsAgain ? "the job would run again"
+                : removed > 0 ? $"{removed} of {Tasks(plan.Tasks)} would stop"
+                : $"{plan.Replaced} of {Tasks(plan.Tasks)} would be replaced",
+        };
+
+        static string Tasks(int count) => count == 1 ? "1 task" : $"{count} tasks";
+    }
+
+    /// <summary>Versions are no part of it, because they also advance with an object's status.</summary>
+    private static string IdentityOf(IEnumerable<IStoreObject?> changed)
+    {
+        var lines = from old in changed
+                    where old is Service or SecretOrConfig or Node or User or SwarmNetwork or PluginRecord
+                    select $"{old.Key} {old.Meta.CreatedAt.UtcTicks} {(old as Service)?.Revision}";
+        return Convert.ToHexStringLower(
+            SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', lines.Order(StringComparer.Ordinal)))));
     }
 
     private static StackChangeDto? Describe(StateSnapshot after, IStoreObject? old, IStoreObject? next)
@@ -57,29 +99,6 @@ internal static class DryRunChanges
             },
             _ => null,
         };
-    }
-
-    private static StackChangeDto OfService(StateSnapshot after, StackChangeDto change, Service old, Service? next)
-    {
-        if (next is null)
-        {
-            var running = after.TasksOf(old.Id).Values.Count(task => !task.Status.State.IsTerminal());
-            return change with { Summary = $"{Tasks(running)} would stop" };
-        }
-        var plan = RevisionMapper.ToDto(after, old, next, warnings: null);
-        var removed = next.Spec.Mode.Kind == ModeKind.Replicated && next.Spec.Mode.Replicas < old.Spec.Mode.Replicas
-            ? plan.Tasks - (int)next.Spec.Mode.Replicas
-            : 0;
-        return change with
-        {
-            Fields = plan.Changes,
-            Resumes = old.UpdateStatus is { IsPaused: true } && next.UpdateStatus is { State: UpdateState.Updating },
-            Summary = plan.RunsAgain ? "the job would run again"
-                : removed > 0 ? $"{removed} of {Tasks(plan.Tasks)} would stop"
-                : $"{plan.Replaced} of {Tasks(plan.Tasks)} would be replaced",
-        };
-
-        static string Tasks(int count) => count == 1 ? "1 task" : $"{count} tasks";
     }
 
     /// <summary>Each version of a secret or config is an object of its own.</summary>

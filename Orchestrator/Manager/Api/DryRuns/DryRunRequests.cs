@@ -55,7 +55,7 @@ internal static class DryRunRequests
         http.Response.Headers.Remove(WarningHeader.Name);
         http.Response.Headers[DryRunDto.Header] = "true";
         await Respond.JsonAsync(
-            http, new DryRunDto { Changes = DryRunChanges.Between(cluster.Start, cluster.State), Warnings = warnings },
+            http, DryRunChanges.Between(cluster.Start, cluster.State) with { Warnings = warnings },
             DeploymentJson.Wire.DryRunDto);
     }
 

@@ -3,6 +3,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Deployments;
+using Orchestrator.Manager.Api.DryRuns;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -88,7 +89,7 @@ internal sealed class RollbackOrder : IStackWrites
             OneShots = OneShotMapper.ToDtos(outcome.OneShots),
         };
         if (outcome.Commit is not { } commit)
-            return plan;
+            return plan with { Changes = [.. plan.Changes.Select(change => WithEffect(change, outcome))] };
         foreach (var index in commit.Deferred) // removals that the leader performs after the rollout
             _changes[index].Deferred = true;
         _manager.Audit?.Parts.AddRange(plan.Changes.Select(AuditPartOf));
@@ -100,6 +101,14 @@ internal sealed class RollbackOrder : IStackWrites
             ],
             Deployment = commit.Revisions.TryGetValue(_manager.Namespace, out var number) ? number : null,
         };
+    }
+
+    private StackChangeDto WithEffect(StackChangeDto change, DeploymentOutcome outcome)
+    {
+        var (before, after) = (outcome.Before.In(_manager.Namespace), outcome.After.In(_manager.Namespace));
+        return change.Kind == StackChangeDto.Service && before.ServiceNamed(change.Name) is { } old
+            ? change with { Summary = DryRunChanges.OfService(after, change, old, after.Service(old.Id)).Summary }
+            : change;
     }
 
     private AuditPart AuditPartOf(StackChangeDto change)
