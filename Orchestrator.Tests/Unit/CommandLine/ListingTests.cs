@@ -159,11 +159,12 @@ public sealed class ListingTests
             "com.docker.swarm.node.id=n2,com.docker.swarm.service.id=svc1aaaaaaaaaaaaaaaaaaaaa,com.docker.swarm.task.id=new";
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", Services.Trim('[', ']')).On("GET /nodes", Nodes).On("GET /tasks", Tasks)
+            .On("GET /tasks/new", """{"ID":"new","ServiceID":"svc1aaaaaaaaaaaaaaaaaaaaa","Slot":1,"NodeID":"n2"}""") // assigned since
             .On("GET /services/svc1aaaaaaaaaaaaaaaaaaaaa/logs", [.. Frame(1, $"{details} hello world\n"), .. Frame(2, $"{details} oh\n")]);
         var outcome = await CliRun.RunAsync(daemon, "service", "logs", "--tail", "5", "web");
-        Assert.That(outcome.Out, Is.EqualTo("web.1.new@      | hello world\n"));
-        Assert.That(outcome.Error, Is.EqualTo("web.1.new@      | oh\n"));
-        Assert.That(daemon.Seen.Last().Query, Is.EqualTo("?stdout=1&stderr=1&tail=5&details=1&gaps=1"));
+        Assert.That(outcome.Out, Is.EqualTo("web.1.new@node2 | hello world\n"));
+        Assert.That(outcome.Error, Is.EqualTo("web.1.new@node2 | oh\n"));
+        Assert.That(daemon.Seen.Select(request => request.Query), Does.Contain("?stdout=1&stderr=1&tail=5&details=1&gaps=1"));
         Assert.That(outcome.ExitCode, Is.Zero);
     }
 

@@ -138,7 +138,7 @@ public sealed class DesiredStackTests
         var before = State.Index;
         var preview = await _rig.RunAsync("stack rollback --dry-run shop");
         Assert.That((preview.ExitCode, State.Index), Is.EqualTo((ExitCode.Changes, before)));
-        Assert.That(preview.Out, Does.Contain("- service shop_only2\n").And.Contain("+ service shop_only1").And.Contain("app:2 -> app:1"));
+        Assert.That(preview.Out, Does.Contain("- service shop_only2: 0 tasks would stop\n").And.Contain("+ service shop_only1").And.Contain("app:2 -> app:1"));
         var id = Expect(200, await _rig.Host.PostAsync($"{Route}/plan-rollback?to=1", "")).Json["Id"];
         if (isOutdated)
             await _rig.OkAsync("service scale -d shop_web=3");
