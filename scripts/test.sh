@@ -17,7 +17,7 @@ export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
 parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations generated-1 generated-2
   generated-3 soak chaos benchmarks database postgres-guides applications newest-engine installation tutorial machines
-  machine-stack reboots)
+  machine-stack reboots machine-reboot)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -251,6 +251,7 @@ run_native_part() {
     machines) script_test "$1" scripts/machines/try-machines.sh "$SWARMNET_BINARY" ;;
     machine-stack) script_test "$1" scripts/machines/try-stack.sh "$SWARMNET_BINARY" ;;
     reboots) script_test "$1" scripts/machines/try-reboots.sh "$SWARMNET_BINARY" ;;
+    machine-reboot) script_test "$1" scripts/machines/try-machine-reboot.sh "$SWARMNET_BINARY" ;;
   esac
 }
 

@@ -1,4 +1,4 @@
-# The stack of try-reboots.sh.
+# The stack of try-reboots.sh and try-machine-reboot.sh.
 services:
   web:
     image: nginx:1.26

@@ -93,6 +93,10 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public Invocation WritingTo(TextWriter output) =>
         new(command, parsed, context with { Out = output }, globals) { _address = Address, _sharesTransport = true };
 
+    /// <summary>The same command for a daemon whose transport has another owner. The caller disposes it.</summary>
+    public Invocation Through(ApiAddress address) =>
+        new(command, parsed, context, globals) { _address = address, _sharesTransport = true };
+
     /// <summary>The kind of the objects that the arguments name; null if they name none.</summary>
     public ArgumentKind? ArgumentKind => command.Completes;
 

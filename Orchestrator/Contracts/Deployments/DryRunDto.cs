@@ -16,4 +16,16 @@ public sealed record DryRunDto
     public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
+
+    /// <summary>The services that a drain would leave without a running task; absent if there are none.</summary>
+    public IReadOnlyList<OutageDto>? Outages { get; set; }
+}
+
+public sealed record OutageDto
+{
+    /// <summary>With its namespace, unless that is the default one.</summary>
+    public string Service { get; set; } = "";
+
+    /// <summary>For how long and why, as a phrase that follows the service's name.</summary>
+    public string Message { get; set; } = "";
 }

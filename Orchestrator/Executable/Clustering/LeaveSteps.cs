@@ -12,13 +12,19 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Before a node leaves its cluster: leaves Raft, and stops the tasks, which would run unmanaged.</summary>
+/// <summary>Before a node leaves its cluster: leaves Raft, closes the gateway, and stops the tasks, which would run
+/// unmanaged.</summary>
 internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
 {
     private static readonly TimeSpan StopTasksTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Shorter than the client's timeout, so that a forced leave still gets a response.</summary>
     private static readonly TimeSpan ForcedStopTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>WebSockets and streams never end by themselves.</summary>
+    private static readonly TimeSpan OpenRequestsTimeout = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan ForcedRequestsTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan LeaveNetworksTimeout = TimeSpan.FromSeconds(15);
 
@@ -30,6 +36,28 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
 
     /// <summary>The retry delay after an update conflict, or while there is no leader.</summary>
     private static readonly TimeSpan StepDownRetryDelay = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Call it while the node has its session: the other nodes route responses only to a member.</summary>
+    /// <param name="force">do not wait for load balancers, and only briefly for requests</param>
+    public async Task CloseGatewayAsync(RunningNode current, bool force, CancellationToken ct)
+    {
+        try
+        {
+            if (!force)
+                await current.Network.LeaveLoadBalancersAsync(ct);
+            var timeout = force ? ForcedRequestsTimeout : OpenRequestsTimeout;
+            if (await current.Network.CloseProxyAsync(timeout, ct) is > 0 and var open)
+                LogConnectionsLeft(logger, open, timeout.TotalSeconds);
+        }
+        catch (OperationCanceledException) when (ct.IsCancellationRequested)
+        {
+            throw ApiException.Unavailable("the daemon is stopping: this node has not left its cluster");
+        }
+        catch (Exception exception) when (exception is NetworkException or IOException or UnauthorizedAccessException)
+        {
+            LogGatewayNotClosed(logger, exception.Message);
+        }
+    }
 
     /// <param name="force">continue even if some tasks cannot be stopped</param>
     /// <exception cref="ApiException">the tasks could not be stopped; the node stays in the cluster</exception>
@@ -56,6 +84,7 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
                 return;
             }
             current.Agent.ResumeSessions();
+            current.Network.ReopenProxy();
             throw ApiException.Unavailable($"this node's tasks could not be stopped: {why}; the node stays in the "
                 + "cluster. Start the engine again, or use --force to leave the tasks running");
         }
@@ -210,6 +239,12 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
 
     [LoggerMessage(LogLevel.Warning, "the cluster's networks were not fully removed from this host: {Reason}")]
     private static partial void LogNetworksLeft(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "closing {Count} connections of the gateway that are still open after {Time} s")]
+    private static partial void LogConnectionsLeft(ILogger logger, int count, double time);
+
+    [LoggerMessage(LogLevel.Warning, "cannot wait for the gateway's requests: {Reason}")]
+    private static partial void LogGatewayNotClosed(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Warning, "tasks were left running: {Reason}")]
     private static partial void LogTasksLeft(ILogger logger, string reason);

@@ -296,6 +296,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             throw ApiException.Unavailable("This node is not part of a swarm");
         if (current.Manager is { Replica.IsOnlyMember: false } manager)
             await _leaveSteps.StepDownAsync(ContextOf(manager), manager.Replica, ct);
+        await _leaveSteps.CloseGatewayAsync(current, force, ct);
         await _leaveSteps.StopTasksAsync(current, force, ct);
         // A clone shares its identity with another host, which the managers must not mark as having left.
         if (current.Agent.SessionFailure is not { IsClone: true })

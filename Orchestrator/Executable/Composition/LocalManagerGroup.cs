@@ -14,6 +14,20 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
 
     public Task RotateKeyAsync(CancellationToken ct) => node.RotateKeyAsync(ct);
 
+    public async Task<string?> TransferLeadershipAsync(CancellationToken ct)
+    {
+        try
+        {
+            if (node.Status.Role == RaftRole.Leader)
+                await new MembershipChanges(node).TransferLeadershipAsync(MemberId.None, ct);
+            return null;
+        }
+        catch (MembershipException e)
+        {
+            return e.Message;
+        }
+    }
+
     internal static GroupStatus Of(MemberStatus view, StateSnapshot state) => new()
     {
         Leader = view.LeaderMember is { } leader ? new NodeId(leader.Node) : null,

@@ -165,6 +165,8 @@ internal sealed class RunningNode : IAsyncDisposable
         }
     }
 
+    public NodeNetwork Network => _network;
+
     public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
 
     public Task<NetworkDiagnostics?> DiagnoseNetworksAsync(CancellationToken ct) => _network.DiagnoseAsync(ct);

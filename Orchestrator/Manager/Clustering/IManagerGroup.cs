@@ -9,6 +9,10 @@ public interface IManagerGroup
     /// <summary>Rotates this manager's log key. Completes once no data uses the old key, or when cancelled.</summary>
     /// <exception cref="ProposalException">the new key may be in use; the old one is still needed</exception>
     Task RotateKeyAsync(CancellationToken ct);
+
+    /// <summary>If this manager is the leader, completes when another one is.</summary>
+    /// <returns>why no other manager has taken over; null on success</returns>
+    Task<string?> TransferLeadershipAsync(CancellationToken ct);
 }
 
 public sealed record GroupStatus

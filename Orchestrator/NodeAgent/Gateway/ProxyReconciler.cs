@@ -41,6 +41,7 @@ internal sealed partial class ProxyReconciler(
     private volatile MeshRedirect _mesh = MeshRedirect.None;
     private volatile string _error = "";
     private volatile bool _isShuttingDown;
+    private volatile bool _isClosed;
 
     /// <summary>The mesh traffic to redirect to the proxy. A new task waits until it and its targets are listed here,
     /// or the proxy has failed. Callers detect a change by reference, so an equal instance is not replaced.</summary>
@@ -83,6 +84,32 @@ internal sealed partial class ProxyReconciler(
             await Task.Delay(RetryPause, time, ct);
         }
     }
+
+    /// <summary>Makes the proxies refuse new connections until <see cref="Reopen"/>, and waits for the open ones.
+    /// </summary>
+    /// <returns>the number of connections that are still open after the timeout</returns>
+    internal async Task<int> CloseAsync(TimeSpan timeout, CancellationToken ct)
+    {
+        using (await _applyLock.AcquireAsync(ct))
+        {
+            _isClosed = true;
+            await _launcher.StopAsync(kills: false, ct);
+        }
+        var (start, wasIdle) = (time.GetTimestamp(), false);
+        while (true)
+        {
+            var reports = await SendAsync(new ProxyRequest(), ct);
+            // A proxy reports that it drains just before it stops accepting, so one idle report proves nothing.
+            var isIdle = reports.All(report => report is { IsDraining: true, Connections: 0 });
+            if (reports.IsEmpty || (isIdle && wasIdle) || time.GetElapsedTime(start) >= timeout)
+                return reports.Sum(report => report.Connections);
+            wasIdle = isIdle;
+            await Task.Delay(RetryPause, time, ct);
+        }
+    }
+
+    /// <summary>The node stays in its cluster: the next <see cref="ApplyAsync"/> starts a proxy.</summary>
+    internal void Reopen() => (_isClosed, _isShuttingDown) = (false, false);
 
     /// <summary>Keeps the mesh's nftables rules for the proxies that outlived the previous daemon.</summary>
     internal async Task AdoptAsync(CancellationToken ct)
@@ -139,7 +166,7 @@ internal sealed partial class ProxyReconciler(
             _config = ProxyConfigs.Of(desired, _config);
             (_desired, _serialized) = (desired, RecordSerializer.Serialize(_config));
         }
-        if (ProxyConfigs.NeedsProxy(_config))
+        if (ProxyConfigs.NeedsProxy(_config) && !_isClosed)
             return await EnsureRunningAsync(ct);
         (_mesh, _pid, FailingRoutes, ErringServices) = (MeshRedirect.None, 0, [], []);
         await _launcher.StopAsync(kills: false, ct);

@@ -46,7 +46,7 @@ public interface INodeNetwork
     /// <exception cref="NetworkException">the endpoints cannot be listed</exception>
     Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct);
 
-    /// <summary>For a host shutdown: completes when load balancers stop sending requests, or on a timeout.</summary>
+    /// <summary>For a shutdown or leave: completes when load balancers stop sending requests, or times out.</summary>
     Task LeaveLoadBalancersAsync(CancellationToken ct);
 }
 

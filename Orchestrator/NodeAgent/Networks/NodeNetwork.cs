@@ -66,6 +66,18 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
     public Task LeaveLoadBalancersAsync(CancellationToken ct) =>
         _context.Reconciler?.Proxy.LeaveLoadBalancersAsync(ct) ?? Task.CompletedTask;
 
+    /// <summary>Stops the proxy's listeners, and waits for the requests that it has accepted.</summary>
+    /// <returns>the number of connections that are still open after the timeout</returns>
+    public Task<int> CloseProxyAsync(TimeSpan timeout, CancellationToken ct) =>
+        _context.Reconciler?.Proxy.CloseAsync(timeout, ct) ?? Task.FromResult(0);
+
+    /// <summary>Undoes <see cref="LeaveLoadBalancersAsync"/> and <see cref="CloseProxyAsync"/>.</summary>
+    public void ReopenProxy()
+    {
+        _context.Reconciler?.Proxy.Reopen();
+        _context.RequestApply();
+    }
+
     public RequiredPorts ReadRequiredPorts()
     {
         var view = Desired.View;

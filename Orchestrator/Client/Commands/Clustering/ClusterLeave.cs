@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Clustering;
 
 internal static class ClusterLeave
 {
-    /// <summary>Tasks are stopped first, within 60 s.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(90);
+    /// <summary>The daemon first waits up to 165 s for its gateway, and 60 s for its tasks.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(5);
 
     public static CliCommand Build() => new("leave", "Remove this host from its cluster and stop its tasks.", RunAsync)
     {

@@ -27,7 +27,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
 
     public MachineFacts Facts { get; private set; } = new("", default);
 
-    /// <summary>The daemon's info before any change; null if the daemon did not respond.</summary>
+    /// <summary>The daemon's info at the last inspection; null if the daemon did not respond.</summary>
     public InfoDto? Info { get; private set; }
 
     /// <summary>The host belongs to a cluster, even if its daemon is locked or stopped.</summary>
@@ -37,16 +37,36 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
 
     public ApiClient Api => _api ?? throw new InvalidOperationException("not connected");
 
+    /// <summary>The address of <see cref="Api"/>. It stays valid after <see cref="ReconnectAsync"/>.</summary>
+    public ApiAddress Daemon { get => field ?? throw new InvalidOperationException("not connected"); private set; }
+
     public void Report(string progress) => printProgress($"{Name}: {progress}");
 
     public async Task ConnectAsync(CancellationToken ct)
     {
         Report("connecting");
+        _handler = new MachineApiHandler(() => Shell);
+        Daemon = ApiAddress.OverSsh(address, _handler) with { Gate = new WriteGate(isOpen: false) };
+        _api = new ApiClient(Daemon, context.Clock) { Timeout = RequestTimeout };
+        await OpenShellAsync(ct);
+    }
+
+    public Task LoginAsync(CancellationToken ct) =>
+        Shell.LoginAsync(failures => context.SudoPasswords.For(context, address, failures), ct);
+
+    /// <summary>Replaces the connection, as after a reboot, and locks and inspects the host again.</summary>
+    public async Task ReconnectAsync(CancellationToken ct)
+    {
+        await OpenShellAsync(ct);
+        await LoginAsync(ct);
+        await InspectAsync(locks: true, ct);
+    }
+
+    private Task OpenShellAsync(CancellationToken ct)
+    {
+        _shell?.Dispose();
         _shell = new MachineShell(context.StartSsh(address.ShellArguments), context.Clock);
-        _handler = new MachineApiHandler(_shell);
-        var daemon = ApiAddress.OverSsh(address, _handler) with { Gate = new WriteGate(isOpen: false) };
-        _api = new ApiClient(daemon, context.Clock) { Timeout = RequestTimeout };
-        await _shell.OpenAsync(ct);
+        return _shell.OpenAsync(ct);
     }
 
     /// <param name="locks">locks the host against other commands until this one ends</param>
@@ -105,12 +125,20 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
     /// <param name="goal">printed after "the node did not"</param>
     public async Task WaitAsync(string goal, TimeSpan timeout, Func<Task<string?>> problem, CancellationToken ct)
     {
-        string? last = null;
         var poller = new Poller(context.Clock, PollInterval) { Limit = timeout };
-        if (!await poller.UntilAsync(async () => (last = await ProblemAsync()) is null, ct))
+        if (await ProblemAfterAsync(poller, problem, ct) is { } last)
             throw new CliException(
                 ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(timeout)}",
                 last, "See \"journalctl -u swarmnet\" and \"swarmnet doctor\" on the host.");
+    }
+
+    /// <returns>null once there is no problem, or else the last problem when the poller's limit has passed</returns>
+    public static async Task<string?> ProblemAfterAsync(
+        Poller poller, Func<Task<string?>> problem, CancellationToken ct)
+    {
+        string? last = null;
+        await poller.UntilAsync(async () => (last = await ProblemAsync()) is null, ct);
+        return last;
 
         async Task<string?> ProblemAsync()
         {

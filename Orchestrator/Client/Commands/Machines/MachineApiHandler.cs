@@ -5,7 +5,7 @@ using System.Text;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>Sends API requests to a host's daemon through its root shell. Bodies must be text.</summary>
-internal sealed class MachineApiHandler(MachineShell shell) : HttpMessageHandler
+internal sealed class MachineApiHandler(Func<MachineShell> shell) : HttpMessageHandler
 {
     /// <exception cref="IOException">not an HTTP response; the text may hold a secret and is not shown</exception>
     public static HttpResponseMessage Parse(string text)
@@ -15,8 +15,8 @@ internal sealed class MachineApiHandler(MachineShell shell) : HttpMessageHandler
             throw new IOException("the daemon closed the connection without a response");
         var response = new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent(body) };
         foreach (var line in head.Split("\r\n").Skip(1))
-            if (line.Split(": ", 2) is ["Server", var server])
-                response.Headers.TryAddWithoutValidation("Server", server);
+            if (line.Split(": ", 2) is [("Server" or DryRunDto.Header) and var name, var value])
+                response.Headers.TryAddWithoutValidation(name, value);
         return response;
     }
 
@@ -38,6 +38,6 @@ internal sealed class MachineApiHandler(MachineShell shell) : HttpMessageHandler
         var text = string.Create(CultureInfo.InvariantCulture,
             $"{request.Method} {request.RequestUri!.PathAndQuery} HTTP/1.0\r\nHost: {request.RequestUri.Host}\r\n"
             + $"Content-Type: application/json\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}");
-        return Parse(await shell.RunAsync("query the daemon", ["request", text], cancellationToken));
+        return Parse(await shell().RunAsync("query the daemon", ["request", text], cancellationToken));
     }
 }

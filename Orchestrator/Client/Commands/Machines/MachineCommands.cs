@@ -12,12 +12,13 @@ internal static class MachineCommands
     private const string PasswordFlag = "--sudo-password-file";
     private const string IgnoreCluster = "To use only the hosts that you name: swarmnet --context default machine …";
 
-    public static CommandEntry Entry => new("machine", "Install and upgrade hosts through ssh", CommandTopic.Cluster)
+    public static CommandEntry Entry => new("machine", "Install, upgrade and reboot hosts", CommandTopic.Cluster)
     {
         Children =
         [
             new("add", "Install swarmnet on hosts and join them") { Build = MachineAdd.Build },
             new("ls", "List the nodes with their ssh destinations") { Aliases = ["list"], Build = BuildList },
+            new("reboot", "Drain, patch and reboot hosts one at a time") { Build = MachineReboot.Build },
             new("rm", "Drain hosts and remove them") { Aliases = ["remove"], Build = MachineRemove.Build },
             new("upgrade", "Upgrade hosts one at a time") { Build = MachineUpgrade.Build },
         ],
@@ -34,6 +35,26 @@ internal static class MachineCommands
     {
         if (cli.Text(PasswordFlag) is { } path)
             cli.Context.SudoPasswords.ReadFile(cli.Context, path, PasswordFlag);
+    }
+
+    public static TimeSpan? Timeout(Invocation cli) => cli.Parse("--timeout", text =>
+        DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
+            ? time
+            : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m"));
+
+    /// <param name="verb">the subcommand, for a hint</param>
+    public static IEnumerable<SshAddress> NamedOrAllHosts(
+        Invocation cli, string verb, IReadOnlyList<NodeDto> nodes, MachineRecords records)
+    {
+        if (cli.Arguments.Count > 0)
+            return cli.Arguments.Select(text => Resolve(text, nodes, records));
+        var unknown = nodes.Where(node => records.Find(node.Id) is null).Select(NameSearch.NameOf).ToList();
+        if (nodes.Count == 0 || unknown.Count > 0)
+            throw CliException.Usage(
+                nodes.Count == 0 ? "no cluster is selected"
+                    : $"the ssh destinations of these nodes are unknown: {string.Join(", ", unknown)}",
+                null, $"Name the hosts once: swarmnet machine {verb} USER@HOST...");
+        return nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance).Select(node => records.Find(node.Id)!);
     }
 
     public static SshAddress ParseHost(string text)

@@ -62,6 +62,11 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
 
     public string UnitText => DecodeBase64(Text("unit-text"));
 
+    /// <summary>Changes with each start of the kernel.</summary>
+    public string BootId => Text("boot");
+
+    public RebootRecord? Reboot => RebootRecord.Parse(Text("reboot"));
+
     /// <summary>Seconds by which the host's clock is ahead of this computer's.</summary>
     public long? ClockAhead => Number("time") - receivedAt.ToUnixTimeSeconds();
 

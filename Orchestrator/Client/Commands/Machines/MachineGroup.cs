@@ -29,8 +29,7 @@ internal sealed class MachineGroup : IDisposable
     {
         await InOrderAsync(All, machine => machine.ConnectAsync(ct));
         // After the prompts of ssh: the runtime keeps the terminal's echo off once it has read a password.
-        await InOrderAsync(All, machine => machine.Shell.LoginAsync(
-            failures => _cli.Context.SudoPasswords.For(_cli.Context, machine.Address, failures), ct));
+        await InOrderAsync(All, machine => machine.LoginAsync(ct));
         await InParallelAsync(All, machine => machine.InspectAsync(locks: !IsDryRun, ct), ct);
     }
 
@@ -38,6 +37,18 @@ internal sealed class MachineGroup : IDisposable
     {
         foreach (var machine in machines)
             await TryAsync(machine, () => step(machine));
+    }
+
+    /// <summary>Runs a step on one host at a time, and throws at the first failure.</summary>
+    /// <param name="consequence">takes the names of the hosts that remain, and returns the error's advice</param>
+    public async Task UntilFailureAsync(
+        IReadOnlyList<Machine> order, Func<Machine, Task> step, Func<string, string?> consequence)
+    {
+        foreach (var (at, machine) in order.Index())
+        {
+            await TryAsync(machine, () => step(machine));
+            ThrowIfFailed(consequence(string.Join(", ", order.Skip(at + 1).Select(next => next.Name))));
+        }
     }
 
     public Task PlanEachAsync(Action<Machine> plan) => InOrderAsync(All, machine =>

@@ -105,7 +105,7 @@ internal sealed class MachineRemove(
         if (plan is { Node: not null, DeletesCluster: false }) // otherwise the host could leave, and its node remain
             await cli.Api.RequireWritableAsync(ct);
         if (plan.Drains)
-            await DrainAsync(machine, id, ct);
+            await new MachineDrain(cli, machine, id).RunAsync(movesVolumes: false, DrainTimeout, ct);
         if (plan.Demotes)
             await DemoteAsync(machine, id, plan.Leaves, ct);
         if (plan.Leaves)
@@ -128,34 +128,14 @@ internal sealed class MachineRemove(
         machine.Report("removed");
     }
 
-    private async Task DrainAsync(Machine machine, string id, CancellationToken ct)
-    {
-        machine.Report("draining the node");
-        foreach (var warning in await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct))
-            machine.Report($"warning: {warning}");
-        var views = await NamespaceView.AllAsync(cli, ct);
-        await machine.WaitAsync("drain", DrainTimeout, async () =>
-        {
-            var tasks = await DrainWatcher.RemainingAsync(views, id, ct);
-            return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? DrainWatcher.Describe(tasks) : null;
-        }, ct);
-    }
-
     private async Task DemoteAsync(Machine machine, string id, bool isMember, CancellationToken ct)
     {
         machine.Report("demoting the manager");
-        await UpdateAsync(id, spec => spec with { Role = "worker" }, ct);
+        var node = await cli.Api.GetNodeAsync(id, ct);
+        await cli.Api.UpdateNodeAsync(node, node.Spec with { Role = "worker" }, force: false, ct);
         await machine.WaitAsync("become a worker", ChangeTimeout, async () =>
             (await cli.Api.GetNodeAsync(id, ct)).ManagerStatus is not null
             || (isMember && (await machine.Api.GetInfoAsync(ct)).Swarm.ControlAvailable)
                 ? "it is still a manager" : null, ct);
-    }
-
-    /// <returns>the warnings</returns>
-    private async Task<IReadOnlyList<string>> UpdateAsync(
-        string id, Func<NodeSpecDto, NodeSpecDto> change, CancellationToken ct)
-    {
-        var node = await cli.Api.GetNodeAsync(id, ct);
-        return await cli.Api.UpdateNodeAsync(node, change(node.Spec), force: false, ct);
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Transport;
@@ -11,12 +10,6 @@ namespace Orchestrator.Client.Commands.Machines;
 internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, MachineRecords records, TimeSpan timeout)
 {
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
-
-    private static readonly TimeSpan HealthyTime = TimeSpan.FromSeconds(5);
-
-    /// <summary>A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer
-    /// wait proves that a worker has reconnected.</summary>
-    private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
 
@@ -44,29 +37,14 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        var timeout = cli.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
-            ? time
-            : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultTimeout;
+        var timeout = MachineCommands.Timeout(cli) ?? DefaultTimeout;
         var source = new BinarySource(cli);
         var records = new MachineRecords(cli.Context);
         MachineCommands.ReadPasswordFile(cli);
         var selected = await MachineCommands.SelectedClusterAsync(cli, ct);
         var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
-        using var group = new MachineGroup(cli, cli.Arguments.Count > 0
-            ? cli.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
-            : AllHosts(nodes, records));
+        using var group = new MachineGroup(cli, MachineCommands.NamedOrAllHosts(cli, "upgrade", nodes, records));
         await new MachineUpgrade(cli, group, records, timeout).UpgradeAsync(selected, source, ct);
-    }
-
-    private static IEnumerable<SshAddress> AllHosts(IReadOnlyList<NodeDto> nodes, MachineRecords records)
-    {
-        var unknown = nodes.Where(node => records.Find(node.Id) is null).Select(NameSearch.NameOf).ToList();
-        if (nodes.Count == 0 || unknown.Count > 0)
-            throw CliException.Usage(
-                nodes.Count == 0 ? "no cluster is selected"
-                    : $"the ssh destinations of these nodes are unknown: {string.Join(", ", unknown)}",
-                null, "Name the hosts once: swarmnet machine upgrade USER@HOST...");
-        return nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance).Select(node => records.Find(node.Id)!);
     }
 
     private async Task UpgradeAsync(ApiClient? selected, BinarySource source, CancellationToken ct)
@@ -92,19 +70,11 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         group.ThrowIfFailed(NothingChanged);
         foreach (var version in _stagedVersions.Values) // an archive's name does not prove its content
             path?.RequireNoSkip(version);
-        await RestartInOrderAsync(order, cluster, ct);
+        await group.UntilFailureAsync(
+            order, machine => InstallAndRestartAsync(machine, cluster, ct),
+            rest => rest.Length > 0 ? $"The upgrade has stopped before these hosts: {rest}" : null);
         if (nodes?.Where(node => _plans.Values.All(plan => plan.Node?.Id != node.Id)).ToList() is [_, ..] others)
             cli.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");
-    }
-
-    private async Task RestartInOrderAsync(List<Machine> order, ApiClient? cluster, CancellationToken ct)
-    {
-        foreach (var (at, machine) in order.Index())
-        {
-            await group.TryAsync(machine, () => InstallAndRestartAsync(machine, cluster, ct));
-            group.ThrowIfFailed(at + 1 == order.Count ? null : "The upgrade has stopped before these hosts: "
-                + string.Join(", ", order.Skip(at + 1).Select(next => next.Name)));
-        }
     }
 
     private void Plan(Machine machine, IReadOnlyList<NodeDto>? nodes, IReadOnlyList<MachineBinary> binaries)
@@ -143,9 +113,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         var before = await machine.Api.GetInfoAsync(ct);
         if (before.Swarm.ControlAvailable)
             UpgradePlanner.RequireQuorum(before.Swarm.Quorum);
-        var unlockKey = before.Swarm.Cluster?.Spec.EncryptionConfig?.AutoLockManagers == true
-            ? await machine.Api.GetUnlockKeyAsync(ct)
-            : null;
+        var unlockKey = await NodeRecovery.UnlockKeyAsync(machine.Api, before, ct);
         machine.Report($"restarting {plan.Node?.Spec.Role ?? "the daemon"} {before.Name}, which runs "
             + before.ServerVersion);
         await machine.InstallAsync(plan.Installation, ct);
@@ -162,46 +130,22 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         }
     }
 
-    /// <summary>Waits until the daemon stays healthy. A new systemd invocation ID reveals a restart.</summary>
     /// <returns>the running version</returns>
     private async Task<string> WaitHealthyAsync(
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
     {
-        var (plan, clock) = (_plans[machine], cli.Context.Clock);
+        var plan = _plans[machine];
         var version = _stagedVersions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
-        var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion ? ReconnectTime : HealthyTime;
-        HealthyRun? healthy = null;
-        await machine.WaitAsync("come back healthy", timeout + minHealthy, async () =>
+        var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion
+            ? NodeRecovery.ReconnectTime
+            : NodeRecovery.HealthyTime;
+        await new NodeRecovery(machine, cli.Context.Clock, unlockKey).WaitAsync(timeout, minHealthy, async info =>
         {
-            var previous = healthy;
-            healthy = null; // each early return reports a problem, and so resets the timer
-            var invocation = (await machine.Shell.RunAsync("query systemd", ["invocation"], ct)).Trim();
-            if (invocation.Length == 0)
-                return "the service is not active";
-            var info = await machine.Api.GetInfoAsync(ct);
             version ??= info.ServerVersion;
-            if (await ProblemAsync(info, version) is { } problem)
-                return problem;
-            healthy = previous?.Invocation == invocation ? previous : new HealthyRun(invocation, clock.GetTimestamp());
-            return clock.GetElapsedTime(healthy.Since) >= minHealthy
-                ? null
-                : "the daemon keeps restarting or disconnecting";
+            var node = plan.Node is null ? null : await NodeHealth.FindAsync(cluster!, plan.Node.Id, ct);
+            return UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, version, info.Swarm, node);
         }, ct);
         return version!;
-
-        async Task<string?> ProblemAsync(InfoDto info, string expectedVersion)
-        {
-            if (info.Swarm.LocalNodeState == "locked" && unlockKey is not null)
-            {
-                machine.Report("unlocking the manager");
-                await machine.Api.UnlockSwarmAsync(unlockKey, ct);
-                return "the manager was locked";
-            }
-            var node = plan.Node is null ? null : await NodeHealth.FindAsync(cluster!, plan.Node.Id, ct);
-            return UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, expectedVersion, info.Swarm, node);
-        }
     }
-
-    private sealed record HealthyRun(string Invocation, long Since);
 }

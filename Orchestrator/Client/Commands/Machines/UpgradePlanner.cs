@@ -8,16 +8,7 @@ internal sealed record UpgradePlan(Installation Installation, NodeDto? Node)
 {
     public bool IsManager => Node?.ManagerStatus is not null;
 
-    /// <summary>
-    /// Workers first and the leader last: a faulty binary then does the least harm, a downgrade stays possible for
-    /// longest, and only one leader election is needed.
-    /// </summary>
-    public int Rank => Node?.ManagerStatus switch
-    {
-        null => 0,
-        { Leader: false } => 1,
-        _ => 2,
-    };
+    public int Rank => UpgradePlanner.RankOf(Node);
 
     public IEnumerable<string> Describe(MachineFacts facts) => new[]
     {
@@ -57,6 +48,17 @@ internal static class UpgradePlanner
         Installation.ThrowIfAny(problems);
         return new UpgradePlan(installation!, node);
     }
+
+    /// <summary>
+    /// Workers first and the leader last: a faulty binary then does the least harm, a downgrade stays possible for
+    /// longest, and only one leader election is needed.
+    /// </summary>
+    public static int RankOf(NodeDto? node) => node?.ManagerStatus switch
+    {
+        null => 0,
+        { Leader: false } => 1,
+        _ => 2,
+    };
 
     public static void RequireNoDowngrade(string running, string staged)
     {

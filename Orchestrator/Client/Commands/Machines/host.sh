@@ -9,7 +9,8 @@ cd / || exit 1
 has() { command -v "$1" >/dev/null 2>&1; }
 property() { systemctl show --value -p "$1" swarmnet.service 2>/dev/null || true; }
 digest() { sha256sum 2>/dev/null <"$1" | cut -d ' ' -f 1; }
-client() { timeout 100 "$binary" --host "unix://$socket" "$@"; }
+# The limit covers a leave, which waits for the gateway's requests.
+client() { timeout 230 "$binary" --host "unix://$socket" "$@"; }
 
 socket=${socket:-/run/swarmnet/swarmnet.sock}
 binary=$(property ExecStart | sed -n '1s/^{ path=\([^ ]*\) .*/\1/p')
@@ -18,6 +19,7 @@ staged=${binary%/*}/.swarmnet.new # on the same file system, so that a rename in
 unit=$(property FragmentPath)
 unit=${unit:-/etc/systemd/system/swarmnet.service}
 access=/etc/systemd/system/swarmnet.service.d/50-machine-access.conf # only earlier releases wrote it
+reboot_record=/var/lib/swarmnet/reboot
 
 # Runs in the session's own shell, which holds the lock until it ends.
 lock() {
@@ -89,6 +91,10 @@ facts() {
     echo "unit=$unit"
     echo "unit-state=$(property LoadState)"
     echo "unit-text=$(base64 -w 0 <"$unit")"
+    systemctl -q is-enabled swarmnet.service && echo has=enabled
+    [ "$(systemctl is-system-running)" = stopping ] && echo has=stopping
+    echo "boot=$(cat /proc/sys/kernel/random/boot_id)"
+    echo "reboot=$(cat $reboot_record)"
     echo "time=$(date +%s)"
 }
 
@@ -170,6 +176,28 @@ disable_service() {
     rmdir "${access%/*}" 2>/dev/null || true
     systemctl daemon-reload
 }
+
+record_reboot() { # record_reboot LINE
+    umask 077
+    mkdir -p "${reboot_record%/*}"
+    write_file $reboot_record "$1"
+    sync "${reboot_record%/*}"
+}
+
+forget_reboot() { rm -f $reboot_record; }
+
+# Output goes to a file, so that a lost connection cannot interrupt the command. This subshell holds the host's lock
+# until the command ends; a daemon that the command starts must not inherit it.
+run_logged() { # run_logged FILE COMMAND
+    (umask 077 && : >"$1")
+    DEBIAN_FRONTEND=noninteractive sh -c -- "$2" >>"$1" 2>&1 9>&- && return
+    status=$?
+    tail -n 11 "$1" | sed 's/^/> /'
+    printf '\nthe command exited with code %s\n' $status
+    exit 1
+}
+
+reboot_host() { systemctl reboot; }
 
 request() { # request TEXT: one HTTP exchange with the daemon
     # dial-stdio ends with its input, so the input is a pipe that stays open.

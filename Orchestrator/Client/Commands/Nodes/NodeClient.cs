@@ -51,6 +51,10 @@ internal static class NodeClient
         api.GetAsync(
             ApiQuery.Path("swarmnet/v1/nodes", name, "/removal"), () => NodeReplacementJson.Wire.NodeRemovalDto, ct);
 
+    /// <summary>If the connected manager is the leader, completes when another one is.</summary>
+    public static Task TransferLeadershipAsync(this ApiClient api, CancellationToken ct) =>
+        api.PostAsync("/swarmnet/v1/transfer-leadership", body: null, ct);
+
     public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("nodes", name), ("force", force ? "1" : null)), ct);
 }

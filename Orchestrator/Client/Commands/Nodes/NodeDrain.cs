@@ -33,6 +33,11 @@ internal static class NodeDrain
         ],
     };
 
+    /// <summary>A new value makes the managers retry the volumes that an earlier drain could not move.</summary>
+    public static IReadOnlyDictionary<string, string> WithMoveRequest(
+        IReadOnlyDictionary<string, string>? labels, DateTimeOffset now) =>
+        KeyValues.With(labels, $"{LabelNames.MoveVolumes}={now.ToString("O", CultureInfo.InvariantCulture)}");
+
     /// <param name="deadline">nanoseconds</param>
     public static async Task ApplyAsync(
         Invocation cli, NodeDto node, NodeSpecDto spec, long? deadline, bool waits, CancellationToken ct)
@@ -41,11 +46,7 @@ internal static class NodeDrain
         if (deadline is { } time)
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
         if (movesVolumes)
-        {
-            // A new value makes the managers retry the volumes that an earlier drain could not move.
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.MoveVolumes}={cli.Now.ToString("O", CultureInfo.InvariantCulture)}");
-        }
+            spec.Labels = WithMoveRequest(spec.Labels, cli.Now);
         else if (node.Spec.Labels?.ContainsKey(LabelNames.MoveVolumes) == true)
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
         var warnings = movesVolumes

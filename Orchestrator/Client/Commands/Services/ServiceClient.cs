@@ -29,6 +29,11 @@ internal static class ServiceClient
             ApiQuery.With("/services", ("filters", filters), ("rollout", "true")),
             () => WireJson.Default.IReadOnlyListServiceDto, ct);
 
+    /// <summary>With the task counts and the managers' verdicts.</summary>
+    public static Task<IReadOnlyList<ServiceDto>> ListServicesWithHealthAsync(
+        this ApiClient api, CancellationToken ct) =>
+        api.GetAsync("/services?status=true&rollout=true", () => WireJson.Default.IReadOnlyListServiceDto, ct);
+
     public static Task<ServiceDto> GetServiceWithRolloutAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.GetAsync(
             ApiQuery.With(ApiQuery.Path("services", name), ("insertDefaults", "false"), ("rollout", "true")),

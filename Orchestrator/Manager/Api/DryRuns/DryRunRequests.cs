@@ -54,9 +54,11 @@ internal static class DryRunRequests
             .Concat(body?["Warnings"]?.AsArray().Select(warning => $"{warning}") ?? []).ToList();
         http.Response.Headers.Remove(WarningHeader.Name);
         http.Response.Headers[DryRunDto.Header] = "true";
-        await Respond.JsonAsync(
-            http, DryRunChanges.Between(cluster.Start, cluster.State) with { Warnings = warnings },
-            DeploymentJson.Wire.DryRunDto);
+        var plan = DryRunChanges.Between(cluster.Start, cluster.State) with
+        {
+            Warnings = warnings, Outages = DryRunOutages.Between(cluster.Start, cluster.State, real.Time.GetUtcNow()),
+        };
+        await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DryRunDto);
     }
 
     /// <summary>A handler reports a failure by an exception.</summary>

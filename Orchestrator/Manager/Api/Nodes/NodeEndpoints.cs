@@ -18,6 +18,7 @@ internal sealed class NodeEndpoints(ApiContext context)
         routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node").AllowsDryRun();
         routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node").AllowsDryRun();
         routes.MapGet("/swarmnet/v1/nodes/{id}/removal", CheckRemovalAsync).Requires(Verb.Delete, "node");
+        routes.MapPost("/swarmnet/v1/transfer-leadership", TransferLeadershipAsync).Requires(Verb.Update, "node-role");
         new ReplacementEndpoints(context).Map(routes);
     }
 
@@ -86,6 +87,12 @@ internal sealed class NodeEndpoints(ApiContext context)
         await NodeWrites.RemoveAsync(manager, http.RouteText("id"), http.Flag("force"), http.RequestAborted);
         Respond.Warn(http, data.VolumeWarnings.Concat(data.PathWarnings));
         await Respond.EmptyAsync(http);
+    }
+
+    private async Task TransferLeadershipAsync(HttpContext http)
+    {
+        if (await context.RequireManager(http).Group.TransferLeadershipAsync(http.RequestAborted) is { } problem)
+            throw ApiException.Conflict($"cannot transfer the leadership: {problem}");
     }
 
     private Task CheckRemovalAsync(HttpContext http) => Respond.JsonAsync(
