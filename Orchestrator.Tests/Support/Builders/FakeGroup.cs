@@ -16,6 +16,11 @@ internal sealed class FakeGroup : IManagerGroup
         return Task.CompletedTask;
     }
 
+    /// <summary>The result of each leadership transfer.</summary>
+    public string? TransferProblem { get; set; }
+
+    public Task<string?> TransferLeadershipAsync(CancellationToken ct) => Task.FromResult(TransferProblem);
+
     /// <summary>A member's address ends with the last digit in its name.</summary>
     public static GroupMember Member(string node, bool isReachable = true, bool votes = true) => new(
         new NodeId(node), $"10.0.0.{node.Last(char.IsAsciiDigit)}:2377", votes, isReachable, isReachable ? "" : "refused");

@@ -39,6 +39,7 @@ public sealed class DryRunRequestTests
         var response = await _host.PostAsync(
             $"/dry-run/nodes/{node.Id}/update?version={node.Meta.Version}", """{"Role":"manager","Availability":"drain"}""");
         Assert.That(Describe(response), Is.EqualTo($"update node manager1: ; remove task web.1: {outcome}"));
+        Assert.That((string?)response.Json["Outages"]?[0]!["Service"], Is.EqualTo(hasOtherNode ? null : "web"));
         Assert.That(_host.State.Node(FakeNode.Id), Is.SameAs(node));
     }
 

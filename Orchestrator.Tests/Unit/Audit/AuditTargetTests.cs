@@ -16,7 +16,7 @@ public sealed class AuditTargetTests
     /// <summary>These routes act on the whole cluster or host, which their action says.</summary>
     private static readonly Regex WithoutTarget = new(
         "^/(swarm/.*|session|grpc|build/cancel|.*/prune|swarmnet/v1/"
-        + "(access/.*|acme|backup|cluster-backup.*|gateway/update|log-level|rebalance|restore|rotate-key))$");
+        + "(access/.*|acme|backup|cluster-backup.*|gateway/update|log-level|rebalance|restore|rotate-key|transfer-leadership))$");
 
     private TemporaryAuditLog _audit = null!;
     private ApiHost _host = null!;

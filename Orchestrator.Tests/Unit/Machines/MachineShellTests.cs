@@ -94,7 +94,7 @@ internal sealed class MachineShellTests
             [ "$3" = --help ] || { printf 'HTTP/1.0 201 Created\r\n\r\n'; head -n 6 | tail -n 1; }
             """);
         using var shell = await WithScriptAsync();
-        using var client = new HttpMessageInvoker(new MachineApiHandler(shell));
+        using var client = new HttpMessageInvoker(new MachineApiHandler(() => shell));
         using var request = new HttpRequestMessage(HttpMethod.Post, "http://swarmnet.localhost/swarm/join") { Content = new StringContent("SWMTKN-1\n") };
         using var response = await client.SendAsync(request, default);
         Assert.That(((int)response.StatusCode, (await response.Content.ReadAsStringAsync()).Trim()), Is.EqualTo((201, "SWMTKN-1")));
@@ -121,6 +121,18 @@ internal sealed class MachineShellTests
         using var shell = await WithScriptAsync();
         await shell.DefineAsync("configuration=$HOME/settings; property() { [ $1 != Environment ] || echo SWARMNET_LISTEN_ADDR=:1; }", default);
         Assert.That(await shell.RunAsync("read", ["settings"], default), Is.EqualTo("has=advertise-addr\nhas=listen-addr\n\n"));
+    }
+
+    [Test]
+    public async Task The_command_of_a_user_stays_text_and_cannot_end_or_confuse_the_session()
+    {
+        using var shell = await WithScriptAsync();
+        var log = $"{_home.Root}/log";
+        await shell.RunAsync("run", ["run_logged", log, "cat; echo 'a  \"b' # c"], default);
+        Assert.That(await File.ReadAllTextAsync(log), Is.EqualTo("a  \"b\n"));
+        var error = await Assert.ThrowsAsync<CliException>(
+            () => shell.RunAsync("run", ["run_logged", log, $"echo '{MachineShell.Marker}0'; exit 7"], default));
+        Assert.That(error!.Where, Is.EqualTo($"> {MachineShell.Marker}0\nthe command exited with code 7"));
     }
 
     private async Task<MachineShell> WithScriptAsync()

@@ -34,6 +34,16 @@ internal sealed class SimulatedMachine(string name)
 
     public string? FailingFunction { get; set; }
 
+    public bool IsLeader { get; set; } = name == "h1";
+
+    public bool IsOff { get; set; }
+
+    public int Boots { get; set; }
+
+    public string Availability { get; set; } = "active";
+
+    public string RebootRecord { get; set; } = "";
+
     public string Facts => $"""
         hostname={name}
         os=Linux
@@ -48,17 +58,20 @@ internal sealed class SimulatedMachine(string name)
         running-digest={Digest}
         unit=/etc/systemd/system/swarmnet.service
         unit-state={(Digest.Length > 0 ? "loaded" : "not-found")}
+        has=enabled
+        boot={name}-{Boots}
+        reboot={RebootRecord}
         {MoreFacts}
         """;
 
     public NodeDto Node => new()
     {
         Id = $"id{name}",
-        Spec = new() { Role = Role, Availability = "active" },
+        Spec = new() { Role = Role, Availability = Availability },
         Description = new() { Hostname = name, Engine = new() { Labels = new Dictionary<string, string> { ["swarmnet.version"] = Version } } },
         Status = new() { State = IsReady ? "ready" : "down" },
         ManagerStatus = Role == "manager"
-            ? new() { Leader = name == "h1", Reachability = IsReady ? "reachable" : "unreachable", Addr = $"192.0.2.{name[^1]}:2377" }
+            ? new() { Leader = IsLeader, Reachability = IsReady ? "reachable" : "unreachable", Addr = $"192.0.2.{name[^1]}:2377" }
             : null,
     };
 }
@@ -93,6 +106,8 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 
     public bool Autolock { get; set; }
 
+    public bool DatabaseBreaksAtReboot { get; set; }
+
     /// <summary>The number of node lists for which a manager that has joined is still catching up.</summary>
     private int CatchingUp { get; set; }
 
@@ -111,7 +126,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        if (dueTime > TimeSpan.FromSeconds(1) || dueTime < TimeSpan.Zero)
+        if (dueTime > TimeSpan.FromSeconds(10) || dueTime < TimeSpan.Zero)
             return System.CreateTimer(callback, state, dueTime, period);
         Interlocked.Add(ref _ticks, dueTime.Ticks * 4);
         return System.CreateTimer(callback, state, TimeSpan.Zero, period);
@@ -140,7 +155,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
         return new Session(text =>
         {
             lock (_lock)
-                return host is null ? null : Respond(host, text);
+                return host is null or { IsOff: true } ? null : Respond(host, text);
         });
     }
 
@@ -157,6 +172,10 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
             Changes.Enqueue($"{host.Name} {function}");
         if (function == "restart_service")
             (host.Digest, host.Version, host.IsReady, host.IsLocked) = (Digest, StagedVersion, !host.BreaksAtRestart, Autolock && host.Role == "manager");
+        if (function == "reboot_host")
+            (host.Boots, host.IsOff, host.IsReady, host.IsLocked) = (host.Boots + 1, host.BreaksAtRestart, !host.BreaksAtRestart, Autolock && host.Role == "manager");
+        if (function is "record_reboot" or "forget_reboot")
+            host.RebootRecord = call.Groups[3].Value;
         return function switch
         {
             "receive" => $"{MachineShell.Marker}ready\n",
@@ -165,6 +184,8 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
             "staged_version" => $"Client: swarmnet {StagedVersion}{done}",
             "installed_version" => $"Client: swarmnet {host.Version}{done}",
             "invocation" => $"first{done}",
+            "request" when call.Groups[3].Value.StartsWith("POST /dry-run/", StringComparison.Ordinal) =>
+                $"HTTP/1.0 200 OK\r\n{DryRunDto.Header}: true\r\n\r\n{PlanDrain(call.Groups[3].Value)}{done}",
             "request" => $"HTTP/1.0 200 OK\r\nServer: swarmnet/{host.Version} (linux)\r\n\r\n{Serve(host, call.Groups[3].Value)}{done}",
             _ => done,
         };
@@ -173,6 +194,8 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
     private string Serve(SimulatedMachine host, string request)
     {
         var path = request.Split(' ')[1];
+        if (ServeDrain(path, request) is { } response)
+            return response;
         if (request.StartsWith("POST", StringComparison.Ordinal))
             Changes.Enqueue($"{host.Name} {path}{(CatchingUp > 0 ? " while a manager catches up" : "")}");
         switch (path)
@@ -193,6 +216,9 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
                 host.Role = Regex.Match(request, @"SWMTKN-(\w+)").Groups[1].Value;
                 CatchingUp = host.Role == "manager" ? 3 : 0;
                 return "";
+            case "/swarmnet/v1/transfer-leadership":
+                (host.IsLeader, Hosts["h2"].IsLeader) = (false, true);
+                return "";
             case "/swarm/unlockkey":
                 return $$"""{"UnlockKey":"{{UnlockKey}}"}""";
             case "/swarm/unlock":
@@ -200,6 +226,37 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
                 return "";
             default:
                 throw new InvalidOperationException(request);
+        }
+    }
+
+    private static string PlanDrain(string request) =>
+        request.Contains("/idh2/", StringComparison.Ordinal) ? """{"Outages":[{"Service":"db","Message":"is down"}]}""" : "{}";
+
+    /// <summary>Drains end at once. The only service, db, has its data on h2.</summary>
+    private string? ServeDrain(string path, string request)
+    {
+        var runs = Hosts["h2"] is { Availability: not "drain" } home && !(DatabaseBreaksAtReboot && home.Boots > 0);
+        switch (path.Split('?')[0].Split('/'))
+        {
+            case ["", "nodes", var id]:
+                return JsonSerializer.Serialize(Hosts[id[2..]].Node, WireJson.Default.NodeDto);
+            case ["", "nodes", var id, "update"]:
+                var availability = Hosts[id[2..]].Availability = Regex.Match(request, "\"Availability\":\"(\\w+)").Groups[1].Value;
+                Changes.Enqueue($"{id[2..]} {availability}");
+                return "{}";
+            case ["", "services"]:
+                ServiceDto service = new()
+                {
+                    Id = "db", Rollout = new() { State = runs ? RolloutDto.Ready : RolloutDto.Pending },
+                    ServiceStatus = new() { RunningTasks = runs ? 1UL : 0, DesiredTasks = 1 },
+                };
+                return JsonSerializer.Serialize([service], WireJson.Default.IReadOnlyListServiceDto);
+            case [.., "tasks" or "namespaces"]:
+                return "[]";
+            case ["", "swarmnet", "v1", "nodes", _, _]:
+                return """{"Moves":[],"Remaining":[]}""";
+            default:
+                return null;
         }
     }
 

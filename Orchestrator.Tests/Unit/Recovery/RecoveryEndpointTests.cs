@@ -61,6 +61,15 @@ public sealed class RecoveryEndpointTests
         Assert.That((await _host.PostAsync("/swarmnet/v1/backup", $$"""{"Passphrase":"{{new string('x', 1025)}}"}""")).Status, Is.EqualTo(400));
     }
 
+    [TestCase(null, 200)]
+    [TestCase("no other manager took over", 409)]
+    public async Task A_leadership_transfer_reports_its_outcome(string? problem, int status)
+    {
+        await _host.AsManagerAsync();
+        _host.Group.TransferProblem = problem;
+        Assert.That((await _host.SendAsync("POST", "/swarmnet/v1/transfer-leadership")).Status, Is.EqualTo(status));
+    }
+
     [Test]
     public async Task Key_rotation_requires_a_manager()
     {

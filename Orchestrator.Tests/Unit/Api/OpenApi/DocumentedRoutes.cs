@@ -397,5 +397,9 @@ internal static class DocumentedRoutes
             Errors = [400],
         },
         new("POST /swarmnet/v1/rotate-key", "rotateKey", "Rotate the key that encrypts this manager's Raft log"),
+        new("POST /swarmnet/v1/transfer-leadership", "transferLeadership", "Hand the leadership over, if this manager is the leader")
+        {
+            Errors = [409],
+        },
     ];
 }

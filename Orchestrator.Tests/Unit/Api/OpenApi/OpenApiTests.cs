@@ -111,6 +111,7 @@ public sealed class OpenApiTests
     [TestCase("POST /swarmnet/v1/rebalance", "", """{"DryRun":true}""")]
     [TestCase("POST /swarmnet/v1/rotate-key", "", null)]
     [TestCase("POST /swarmnet/v1/services/{id}/changes", "", Spec)]
+    [TestCase("POST /swarmnet/v1/transfer-leadership", "", null)]
     [TestCase("POST /swarmnet/v1/volumes/{name}/reset", "", null)]
     public async Task Another_request_responds_as_described(string route, string query, string? body)
     {

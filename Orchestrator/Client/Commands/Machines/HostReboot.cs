@@ -117,24 +117,24 @@ internal sealed class HostReboot(Invocation cluster, Machine machine, RebootPlan
         }
     }
 
+    /// <summary>Also waits for the services, which a prompt repetition would otherwise record as broken before.
+    /// </summary>
     /// <returns>the outcome, for the user</returns>
     private async Task<string> UndoAsync(RebootRecord record, CancellationToken ct)
     {
+        var outcome = DrainHint(record);
         try
         {
             await RestoreAvailabilityAsync(record, ct);
-        }
-        catch (CliException)
-        {
-            return $"The host was not rebooted. {DrainHint(record)}";
-        }
-        // A record that stays is harmless: its availability applies only to a node that is drained.
-        await OptionalCall.TryAsync(async () =>
-        {
+            outcome = "The node has its earlier availability.";
+            await WaitForServicesAsync(record, ct);
             await ForgetAsync(machine, ct);
-            return record;
-        }, _ => true);
-        return "The host was not rebooted, and the node has its earlier availability.";
+        }
+        catch (CliException e)
+        {
+            machine.Report($"warning: {e.Message}\n{e.Where}".TrimEnd());
+        }
+        return $"The host was not rebooted. {outcome}";
     }
 
     private async Task WaitForNodeAsync(RebootRecord record, NodeRecovery recovery, CancellationToken ct)
