@@ -117,6 +117,7 @@ on "$i" touch /root/broken
 ! reboot_hosts --run "$patch" "host$i" || fail "the failed command was ignored"
 said "the command exited with code 1"
 expect "after the failed command" "$(boots), $(availabilities)" '0 0 0, Active Active Active'
+[[ $(swarmnet service ls --format '{{.Replicas}}') == $'1/1\n2/2' ]] || fail "the command did not wait for the services"
 on "$i" rm /root/broken
 eventually has_recovered
 

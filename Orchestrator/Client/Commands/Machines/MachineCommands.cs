@@ -42,9 +42,9 @@ internal static class MachineCommands
             ? time
             : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m"));
 
-    /// <param name="verb">the subcommand, for a hint</param>
+    /// <param name="path">the command's, for a hint</param>
     public static IEnumerable<SshAddress> NamedOrAllHosts(
-        Invocation cli, string verb, IReadOnlyList<NodeDto> nodes, MachineRecords records)
+        Invocation cli, string path, IReadOnlyList<NodeDto> nodes, MachineRecords records)
     {
         if (cli.Arguments.Count > 0)
             return cli.Arguments.Select(text => Resolve(text, nodes, records));
@@ -53,7 +53,7 @@ internal static class MachineCommands
             throw CliException.Usage(
                 nodes.Count == 0 ? "no cluster is selected"
                     : $"the ssh destinations of these nodes are unknown: {string.Join(", ", unknown)}",
-                null, $"Name the hosts once: swarmnet machine {verb} USER@HOST...");
+                null, $"Name the hosts once: swarmnet {path} USER@HOST...");
         return nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance).Select(node => records.Find(node.Id)!);
     }
 

@@ -53,7 +53,7 @@ internal sealed class MachineReboot(Invocation cluster, MachineGroup group, Rebo
         MachineCommands.ReadPasswordFile(cli);
         var selected = await MachineCommands.SelectedClusterAsync(cli, ct);
         var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
-        using var group = new MachineGroup(cli, MachineCommands.NamedOrAllHosts(cli, "reboot", nodes, records));
+        using var group = new MachineGroup(cli, MachineCommands.NamedOrAllHosts(cli, "machine reboot", nodes, records));
         await group.ConnectAsync(ct);
         group.ThrowIfFailed(NothingChanged);
         using var cluster = cli.Through(selected is not null ? cli.Address

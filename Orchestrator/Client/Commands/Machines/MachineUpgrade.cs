@@ -43,7 +43,8 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         MachineCommands.ReadPasswordFile(cli);
         var selected = await MachineCommands.SelectedClusterAsync(cli, ct);
         var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
-        using var group = new MachineGroup(cli, MachineCommands.NamedOrAllHosts(cli, "upgrade", nodes, records));
+        using var group =
+            new MachineGroup(cli, MachineCommands.NamedOrAllHosts(cli, "machine upgrade", nodes, records));
         await new MachineUpgrade(cli, group, records, timeout).UpgradeAsync(selected, source, ct);
     }
 
