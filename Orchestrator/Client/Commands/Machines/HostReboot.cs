@@ -1,7 +1,6 @@
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
@@ -66,9 +65,9 @@ internal sealed class HostReboot(Invocation cluster, Machine machine, RebootPlan
         await SaveAsync(record, ct);
         try
         {
-            await new MachineDrain(cluster, machine, NodeId).RunAsync(options.MovesVolumes, options.Timeout, ct);
-            // A task may write to its image's volume only when it stops, and that volume then moves too.
-            await new MoveWatcher(cluster).FollowDrainAsync(NodeId, ct);
+            var drain = new MachineDrain(cluster, machine, NodeId);
+            await drain.RunAsync(options.MovesVolumes, options.Timeout, ct);
+            await drain.FollowLateMovesAsync(ct);
             if (options.Command is { } command)
             {
                 machine.Report($"running the command; its output goes to {LogFile}");

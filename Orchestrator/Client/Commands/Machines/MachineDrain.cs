@@ -7,6 +7,8 @@ namespace Orchestrator.Client.Commands.Machines;
 /// <param name="cluster">reaches a manager</param>
 internal sealed class MachineDrain(Invocation cluster, Machine machine, string nodeId)
 {
+    private readonly MoveWatcher _moves = new(cluster);
+
     public static NodeSpecDto SpecFor(NodeSpecDto spec, bool movesVolumes, DateTimeOffset now) => spec with
     {
         Availability = NodeDrain.Availability,
@@ -20,8 +22,7 @@ internal sealed class MachineDrain(Invocation cluster, Machine machine, string n
         var spec = SpecFor(node.Spec, movesVolumes, cluster.Now);
         foreach (var warning in await cluster.Api.UpdateNodeAsync(node, spec, force: false, ct))
             machine.Report($"warning: {warning}");
-        var moves = new MoveWatcher(cluster);
-        if (movesVolumes && !await moves.FollowDrainAsync(nodeId, ct))
+        if (movesVolumes && !await _moves.FollowDrainAsync(nodeId, ct))
             throw new CliException(
                 ExitCode.Failed, "some volumes have not moved", null,
                 $"Without {NodeDrain.MoveVolumes}, their tasks stop and wait for the host.");
@@ -32,4 +33,7 @@ internal sealed class MachineDrain(Invocation cluster, Machine machine, string n
             return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? DrainWatcher.Describe(tasks) : null;
         }, ct);
     }
+
+    /// <summary>A task may write to its image's volume only when it stops, and that volume then moves too.</summary>
+    public Task FollowLateMovesAsync(CancellationToken ct) => _moves.FollowDrainAsync(nodeId, ct);
 }
