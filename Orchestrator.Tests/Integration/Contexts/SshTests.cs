@@ -50,6 +50,21 @@ internal sealed class SshTests
         }
     }
 
+    [Test]
+    public async Task Keepalives_are_sent_although_the_user_has_a_control_path()
+    {
+        using var home = new UserHome();
+        var ssh = home.Write("ssh", $"""
+            #!/bin/sh
+            if [ "$1" = -G ]; then printf 'controlmaster auto\ncontrolpath /own\n'; else echo "$*" >{home.Root}/arguments; fi
+            """);
+        File.SetUnixFileMode(ssh, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        home.Variables["PATH"] = $"{home.Root}:{Environment.GetEnvironmentVariable("PATH")}";
+        await home.SwarmnetAsync("-H", "ssh://host.invalid", "service", "ls");
+        Assert.That(
+            await File.ReadAllTextAsync($"{home.Root}/arguments"), Does.Contain("ServerAliveInterval=15").And.Not.Contain("ControlMaster"));
+    }
+
     /// <returns>the server's configuration file</returns>
     private static async Task<string> ConfigureAsync(UserHome home, int port)
     {

@@ -32,7 +32,8 @@ internal sealed class PreviewGuideTests : ManualTests
     [Test]
     public async Task Two_previews_serve_their_own_code_sleep_and_are_removed_with_their_volumes()
     {
-        await StartClusterAsync(hosts: 1, arguments: ["--host", "tcp://0.0.0.0:2376"]);
+        await StartClusterAsync(hosts: 1);
+        await RunAsync(BlocksOf("../secure/users.md", "Turn on the TLS listener")[0]);
         var (deploy, remove) = BlocksOf(Guide, "Deploy and remove it") is [var first, var second] ? (first, second) : default;
         RequireSamplesMatch(deploy, remove);
         await RunAsync($"{Project}\necho production | tee page >key; swarmnet stack deploy -q --build shop");

@@ -78,6 +78,14 @@ internal sealed class TaskAccessLabTests(string runtime)
     }
 
     [Test]
+    public async Task The_program_of_a_process_task_is_its_entrypoint()
+    {
+        if (runtime == "docker")
+            Assert.Pass("The test image has no entrypoint.");
+        await ScriptAsync("sn exec --new --with-entrypoint web basename /a/b 2>&1 | tail -n 1; sn exec --new --with-entrypoint web -- --list | grep -x ash", "b ash");
+    }
+
+    [Test]
     public Task A_copy_keeps_the_owner_of_a_file_that_it_replaces() => ScriptAsync(
         """
         mkdir conf; echo new >conf/old; echo new >conf/added

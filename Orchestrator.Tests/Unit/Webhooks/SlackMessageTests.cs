@@ -14,6 +14,12 @@ public sealed class SlackMessageTests
         Assert.That(((bool)message["mrkdwn"]!, (bool)message["unfurl_links"]!), Is.EqualTo((false, false)));
     }
 
+    [TestCase("\U0001F600 @everyone @here", "\U0001F600 @\u200Beveryone @\u200Bhere")]
+    [TestCase("<@12> <@!12> <@&12>", "&lt;@\u200B12&gt; &lt;@\u200B!12&gt; &lt;@\u200B&amp;12&gt;")]
+    [TestCase("app@sha256:0a @", "app@sha256:0a @")]
+    public void Text_from_users_cannot_mention_anyone_in_Discord(string error, string expected) =>
+        Assert.That(((string)Of(StringMap.Empty.Add("error", error))["text"]!).Split("error: ")[1], Is.EqualTo(expected));
+
     [Test]
     public void A_long_error_leaves_room_for_other_attributes() => Assert.That(
         (string)Of(StringMap.Empty.Add("error", new string('x', 50_000)).Add("node", "host1"))["text"]!,

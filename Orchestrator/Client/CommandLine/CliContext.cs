@@ -179,7 +179,7 @@ public sealed record CliContext
     {
         OpenFile = File.OpenRead,
         CreateFile = OutputFile.Create,
-        CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
+        CreateScratchFile = () => ScratchFile.CreateLarge(Variable("TMPDIR")),
         OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
         Stat = PortableFiles.Stat,

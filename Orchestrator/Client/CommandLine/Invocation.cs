@@ -97,6 +97,18 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public Invocation Through(ApiAddress address) =>
         new(command, parsed, context, globals) { _address = address, _sharesTransport = true };
 
+    /// <summary>Another command as a step of this one, whose standard output is kept free. The caller disposes it.
+    /// </summary>
+    public Invocation Step(CliCommand step, IReadOnlyList<string> words)
+    {
+        var tokens = new ArgumentNormalizer(step, step.Path, stopAtFirstArgument: false).Read(words).Tokens;
+        var result = step.Parse(tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        return new(step, result, context with { Out = context.Error }, globals)
+        {
+            _address = Address, _sharesTransport = true,
+        };
+    }
+
     /// <summary>The kind of the objects that the arguments name; null if they name none.</summary>
     public ArgumentKind? ArgumentKind => command.Completes;
 

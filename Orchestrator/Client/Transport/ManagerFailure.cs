@@ -70,7 +70,7 @@ internal sealed record ManagerFailure(string Host, string Reason)
         if (failures.Any(failure => failure.IsSlow))
             return "A manager accepts connections, but is overloaded or frozen. Try again, or check that host.";
         if (!failures.Any(failure => failure.IsUntrusted))
-            return "Check the addresses, and that the managers run with --host tcp://0.0.0.0:2376.";
+            return "Check the addresses, and that the TLS listener is on: run swarmnet doctor on a manager.";
         return "Check that the host is a manager of this cluster. If it is locked, unlock it on that host.\n"
             + "If the API's CA was rotated, get the new certificate from an administrator and "
             + (target.Context is null

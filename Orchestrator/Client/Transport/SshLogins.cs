@@ -18,6 +18,7 @@ internal sealed class SshLogins
     /// and the arguments of ssh. A ControlPath in the user's configuration takes precedence. The script ignores Ctrl-C,
     /// which reaches the whole process group, because <c>swarmnet exec</c> must forward it over the connection.
     /// <c>ssh -G</c> prints the effective configuration: always "controlmaster", but "controlpath" only if one is set.
+    /// ssh sends no keepalive by default, so a stream would wait for a dead host indefinitely.
     /// </summary>
     private const string Launcher = """
         trap '' INT QUIT
@@ -27,10 +28,9 @@ internal sealed class SshLogins
           *'controlpath '*) ;;
           *'controlmaster '*)
             while [ ! -S "$socket" ] && kill -0 "$first" 2>/dev/null; do sleep 0.05; done
-            set -- -S "$socket" -o ControlMaster=auto -o ControlPersist=60 \
-              -o ServerAliveInterval=15 -o ServerAliveCountMax=4 "$@" ;;
+            set -- -S "$socket" -o ControlMaster=auto -o ControlPersist=60 "$@" ;;
         esac
-        exec ssh "$@"
+        exec ssh -o ServerAliveInterval=15 -o ServerAliveCountMax=4 "$@"
         """;
 
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(1);

@@ -186,13 +186,16 @@ public sealed record QuotaDto
     public long? Ports { get; set; }
 }
 
-/// <summary>In a request, an absent list is unchanged.</summary>
+/// <summary>In a request, an absent field is unchanged.</summary>
 public sealed record AccessSettingsDto
 {
     /// <summary><c>host:port</c> for clients; empty for the managers' own addresses.</summary>
     public IReadOnlyList<string>? Addresses { get; set; }
 
     public IReadOnlyList<string>? AllowedRegistries { get; set; }
+
+    /// <summary>The port on which the managers serve the API over TLS; 0 for none.</summary>
+    public int? TlsPort { get; set; }
 
     /// <summary>Only in responses: the addresses that new contexts get.</summary>
     public IReadOnlyList<string>? Hosts { get; set; }

@@ -9,7 +9,7 @@ public sealed record TaskTargetDto
     public string Name { get; set; } = "";
 }
 
-/// <summary>The first message on the WebSocket of an exec.</summary>
+/// <summary>The first message on the WebSocket of an exec, or the request for a detached command.</summary>
 public sealed record ExecRequestDto
 {
     public IReadOnlyList<string> Cmd { get; set; } = [];
@@ -30,6 +30,22 @@ public sealed record ExecRequestDto
     public int Columns { get; set; } = 80;
 
     public int Rows { get; set; } = 24;
+
+    /// <summary>Only in a new task: the entrypoint runs, with <see cref="Cmd"/> as its arguments. An empty one selects
+    /// the service's command.</summary>
+    public bool WithEntrypoint { get; set; }
+}
+
+/// <summary>The job that runs a detached command.</summary>
+public sealed record DetachedCommandDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public string Name { get; set; } = "";
+
+    /// <summary>About the data that the command shares with other services.</summary>
+    public string? Warning { get; set; }
 }
 
 /// <summary>The first message on the WebSocket of a download.</summary>
@@ -61,6 +77,7 @@ public sealed record PortForwardRequestDto
 
 [JsonSerializable(typeof(TaskTargetDto))]
 [JsonSerializable(typeof(ExecRequestDto))]
+[JsonSerializable(typeof(DetachedCommandDto))]
 [JsonSerializable(typeof(DownloadRequestDto))]
 [JsonSerializable(typeof(UploadRequestDto))]
 [JsonSerializable(typeof(PortForwardRequestDto))]

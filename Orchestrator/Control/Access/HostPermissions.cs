@@ -216,6 +216,7 @@ public static class HostPermissions
     public static IEnumerable<uint> ClusterPorts(StateSnapshot state) =>
     [
         .. DaemonPorts,
+        .. state.Access is { TlsPort: > 0 and var tlsPort } ? [(uint)tlsPort] : (uint[])[],
         (uint)(state.Cluster?.Spec.DataPort ?? Defaults.DataPort),
         (uint)(state.Cluster?.Spec.DataPort ?? Defaults.DataPort) + 1, // VXLAN inside WireGuard
         .. state.Nodes.Values.Where(node => node.ManagerAddress.Length > 0).Select(node => PortOf(node.ManagerAddress)),

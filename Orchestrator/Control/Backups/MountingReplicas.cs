@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
@@ -10,7 +11,10 @@ namespace Orchestrator.Control.Backups;
 internal sealed partial class MountingReplicas(StateSnapshot state, string ns)
 {
     private Service[] Services => field ??=
-        [.. state.Services.Values.Where(service => service.Namespace == ns && state.HasMounts(service.Spec))];
+    [
+        .. state.Services.Values.Where(
+            service => service.Namespace == ns && state.HasMounts(service.Spec) && !DetachedJobs.HasFinished(service)),
+    ];
 
     /// <param name="volume">without a namespace prefix</param>
     /// <returns>for each replica, its service and all of its volume mounts</returns>

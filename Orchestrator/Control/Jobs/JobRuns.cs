@@ -95,6 +95,8 @@ internal static class JobRuns
         if (isFinished)
             return Ended(JobOutcome.Failed,
                 $"{failedPermanently} of {completed + failedPermanently} tasks failed permanently{LastError(failed)}");
+        if (DetachedJobs.WasInterrupted(plan.State, service, run.Number))
+            return Ended(JobOutcome.Failed, "the command was interrupted, and is not repeated");
         if (run.DueAt is not null && ScheduleHold.IsActive(plan.State)) // its tasks would start again on other nodes
             return Ended(JobOutcome.Stopped, "the cluster was restored from a backup");
         if (service.IsHeld && !tasks.Any(task => OneShots.MayBeRunning(plan.State, task)))

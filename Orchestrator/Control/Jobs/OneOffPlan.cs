@@ -9,6 +9,9 @@ namespace Orchestrator.Control.Jobs;
 /// <param name="Warning">about the data that the command shares with the service; null if it shares none</param>
 public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 {
+    /// <summary>How long the exit code of a detached command can be read.</summary>
+    private const string DetachedLifetime = "168h";
+
     /// <summary>After several failures, a task that has run for less time may still be in a crash loop.</summary>
     private static readonly TimeSpan MinUptime = TimeSpan.FromSeconds(10);
 
@@ -44,6 +47,18 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             },
         };
         return WithSharedData(state, spec, source, now);
+    }
+
+    /// <summary>Makes the job's task run the command itself, so that it needs neither a client nor a manager.</summary>
+    public OneOffPlan Detach(ServiceSpec source, OneOffCommand command)
+    {
+        var labels = Spec.Labels.Remove(OneOffLabels.Manager).Add(OneOffLabels.Detached, "true")
+            .Add(ServiceOptions.TimeToLive.Label, DetachedLifetime)
+            .Add(ServiceOptions.Reschedule.Label, "never"); // the command may continue on an unreachable node
+        if (!ServiceOptions.ArchivesLogs.Of(source))
+            labels = labels.Add(ServiceOptions.ArchivesLogs.Label, "false");
+        var template = Spec.Template with { Container = command.ApplyTo(Spec.Template.Container, source) };
+        return this with { Spec = Spec with { Labels = labels, Template = template } };
     }
 
     /// <summary>The mounts that no other task may write to when the command begins.</summary>

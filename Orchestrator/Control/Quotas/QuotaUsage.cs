@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Scheduling;
 
 namespace Orchestrator.Control.Quotas;
@@ -23,6 +24,8 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
 
     public static QuotaUsage Of(StateSnapshot state, Service service)
     {
+        if (DetachedJobs.HasFinished(service))
+            return default;
         var specs = SpecsInUse(state, service);
         return service.Spec.Mode.IsGlobal
             ? Of(specs, specs.Max(spec => EligibleNodes(state, spec)))

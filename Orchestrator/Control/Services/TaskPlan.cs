@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Upgrades;
@@ -157,6 +158,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <param name="restart">null for a task that replaces none</param>
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
+        if (DetachedJobs.HasBegun(State, service, slot.Run))
+            return;
         if (restart is not null)
             restart = InheritFromReplaced(restart, revision);
         var task = new ServiceTask

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Scheduling;
 
 namespace Orchestrator.Control.Volumes;
@@ -65,9 +66,11 @@ internal sealed class ClaimTable(StateSnapshot state, ImmutableArray<ServiceTask
     }
 
     /// <summary>A task of <c>exec --new</c> is idle when it starts. Its manager checks for other writers before it runs
-    /// the command, so that the user does not wait here.</summary>
+    /// the command, so that the user does not wait here. A detached command begins with its task.</summary>
     private IEnumerable<ClaimedFiles> RequestOf(ServiceTask task) =>
-        state.SpecOf(task).Labels.ContainsKey(OneOffLabels.Source) ? [] : FilesOf(task);
+        state.SpecOf(task) is var spec && spec.Labels.ContainsKey(OneOffLabels.Source) && !DetachedJobs.IsDetached(spec)
+            ? []
+            : FilesOf(task);
 
     private IEnumerable<ClaimedFiles> FilesOf(ServiceTask task) =>
         ClaimedFiles.Of(state.SpecOf(task), WriterClaims.Of(state, task))

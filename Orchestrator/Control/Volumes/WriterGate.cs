@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Core.Templating;
 
@@ -9,6 +10,7 @@ namespace Orchestrator.Control.Volumes;
 /// - The service's tasks in slots that were removed.
 /// - The tasks of removed services.
 /// - The tasks of an <c>exec --new</c> job that needs the data to itself.
+/// - For such a job with a detached command, the tasks of all other services.
 /// A task that holds a conflicting single-writer claim is also a predecessor, whatever its service.</remarks>
 public sealed class WriterGate
 {
@@ -111,6 +113,7 @@ public sealed class WriterGate
         return tasks.Where(task => !slots.Contains(task.SlotKey))
             .Concat(TasksOfRemovedServices(state.AllNamespaces)) // all namespaces share the host's paths
             .Concat(tasks.IsEmpty ? [] : TasksOfExclusiveOneOffs(state, tasks[0].ServiceId))
+            .Concat(tasks.IsEmpty ? [] : RivalsOfDetachedCommand(state, tasks[0]))
             .Where(MayRun);
     }
 
@@ -126,6 +129,13 @@ public sealed class WriterGate
             && job.Namespace == state.Service(service)?.Namespace
         from task in state.TasksOf(job.Id).Values
         select task;
+
+    /// <summary>The leader may have started another writer between the planning of the job and its creation.</summary>
+    private static IEnumerable<ServiceTask> RivalsOfDetachedCommand(StateSnapshot state, ServiceTask own) =>
+        state.SpecOf(own) is var spec && DetachedJobs.IsDetached(spec)
+        && spec.Labels.ContainsKey(OneOffLabels.Exclusive)
+            ? state.Tasks.Values.Where(task => task.ServiceId != own.ServiceId)
+            : [];
 
     internal static string SourceOf(string ns, Mount mount) =>
         MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);

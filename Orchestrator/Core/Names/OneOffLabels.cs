@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Names;
 
 /// <summary>Labels of the temporary service of <c>exec --new</c>, which resembles <c>docker compose run</c>.</summary>
-/// <remarks>Its task does not run the image's entrypoint, and only waits for exec commands.</remarks>
+/// <remarks>Unless it is <see cref="Detached"/>, its task only waits for exec commands.</remarks>
 public static class OneOffLabels
 {
     public const string Feature = "exec --new";
@@ -14,4 +14,10 @@ public static class OneOffLabels
 
     /// <summary>Present if other tasks that write to the same data must wait until this task has ended.</summary>
     public const string Exclusive = "com.swarmnet.one-off.exclusive";
+
+    /// <summary>Present if the task itself runs the command. Such a job has no session, and no manager.</summary>
+    public const string Detached = "com.swarmnet.one-off.detached";
+
+    /// <summary>Marks a service of a disabled profile that was deployed without tasks, only to be copied.</summary>
+    public const string Dormant = "com.swarmnet.one-off.dormant";
 }

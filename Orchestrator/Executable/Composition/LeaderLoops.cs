@@ -64,8 +64,8 @@ internal sealed class LeaderLoops
                 ],
                 ApiHosts = state =>
                 [
-                    .. AccessSetup.HostsOf(state, self: null, context.Options.Hostname,
-                        context.Options.TlsHosts.FirstOrDefault()?.Port ?? Defaults.ApiPort),
+                    .. AccessSetup.HostsOf(
+                        state, self: null, context.Options.Hostname, context.Options.TlsHosts.FirstOrDefault()?.Port),
                 ],
                 Incarnation = node.Status.Membership.Incarnation,
                 Term = leadership.Term,

@@ -86,6 +86,8 @@ internal sealed partial class Daemon(HostContext context)
         await using var discovery = NodeDiscovery.Start(node, context);
         await using var loops = new LoopGroup(context, _logger);
         StartLoops(loops, node, context, exportsTelemetry);
+        if (!node.Api.HasOwnTlsListener)
+            loops.Start("TLS listener", new ClusterTlsListener(context, node.Api, certificate).RunAsync);
         await RunUntilStoppedAsync(loops, node, context, stop);
     }
 

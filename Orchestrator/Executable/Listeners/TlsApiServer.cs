@@ -23,11 +23,33 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
     /// <summary>Also applies between the handshake and the first request.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
+    /// <summary>Listens on the addresses of the daemon's own setting, if it has any.</summary>
     /// <exception cref="Configuration.OptionException">an address cannot be listened on</exception>
     public static async Task<TlsApiServer> StartAsync(HostContext context, ApiContext api, WebCertificate fallback)
     {
         if (context.Options.TlsHosts.IsEmpty)
             return new TlsApiServer(null);
+        api.HasOwnTlsListener = true;
+        return await StartAsync(context, api, fallback, "--host: cannot serve the API over TLS", (kestrel, configure) =>
+        {
+            foreach (var address in context.Options.TlsHosts)
+                kestrel.Listen(address, configure);
+        });
+    }
+
+    /// <summary>Listens on all of the host's addresses.</summary>
+    /// <exception cref="Configuration.OptionException">the port cannot be listened on</exception>
+    public static Task<TlsApiServer> StartAsync(
+        HostContext context, ApiContext api, WebCertificate fallback, int port) => StartAsync(
+        context, api, fallback, $"cannot serve the API over TLS on port {port}",
+        (kestrel, configure) => kestrel.ListenAnyIP(port, configure));
+
+    public ValueTask DisposeAsync() => application is null ? default : WebServer.ShutDownAsync(application);
+
+    private static async Task<TlsApiServer> StartAsync(
+        HostContext context, ApiContext api, WebCertificate fallback, string errorPrefix,
+        Action<KestrelServerOptions, Action<ListenOptions>> bind)
+    {
         var certificates = new ApiCertificates(api, fallback);
         var connections = new ConnectionLimiter();
         var application = WebServer.Create(context.Logging, new RemoteAuthenticator(api), kestrel =>
@@ -35,30 +57,27 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
             WebServer.ApplyLimits(kestrel.Limits);
             kestrel.Limits.RequestHeadersTimeout = HeadersTimeout;
             kestrel.Limits.KeepAliveTimeout = IdleTimeout;
-            foreach (var address in context.Options.TlsHosts)
-                kestrel.Listen(address, listen =>
+            bind(kestrel, listen =>
+            {
+                listen.Protocols = HttpProtocols.Http1;
+                listen.Use(connections.Wrap);
+                listen.UseHttps(new TlsHandshakeCallbackOptions
                 {
-                    listen.Protocols = HttpProtocols.Http1;
-                    listen.Use(connections.Wrap);
-                    listen.UseHttps(new TlsHandshakeCallbackOptions
-                    {
-                        HandshakeTimeout = HeadersTimeout,
-                        OnConnection = client => new(certificates.For(client.Connection.LocalEndPoint)),
-                    });
-                    listen.Use(RawConnection.Middleware(ApiSocketKind.Daemon, context.Time));
+                    HandshakeTimeout = HeadersTimeout,
+                    OnConnection = client => new(certificates.For(client.Connection.LocalEndPoint)),
                 });
+                listen.Use(RawConnection.Middleware(ApiSocketKind.Daemon, context.Time));
+            });
         });
         application.Use(CloseUnlessAuthenticated);
         ApiApplication.Map(application, api, context.Time);
-        await application.StartAsync("--host: cannot serve the API over TLS");
+        await application.StartAsync(errorPrefix);
         api.TlsPort = new Uri(application.Urls.First()).Port;
         var logger = context.Logging.For("Hosting.TlsApiServer");
         foreach (var address in application.Urls)
             LogListening(logger, address);
         return new TlsApiServer(application);
     }
-
-    public ValueTask DisposeAsync() => application is null ? default : WebServer.ShutDownAsync(application);
 
     private static Task CloseUnlessAuthenticated(HttpContext http, RequestDelegate next)
     {

@@ -58,6 +58,12 @@ public sealed class ApiContext : IDisposable
     /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
     public int? TlsPort { get; set; }
 
+    /// <summary>The daemon's own setting opens the TLS listener, and overrides the cluster's.</summary>
+    public bool HasOwnTlsListener { get; set; }
+
+    /// <summary>Why this manager cannot listen on the cluster's TLS port; null if it has not failed to.</summary>
+    public string? TlsError { get; set; }
+
     /// <summary>Whether the API is also served on a loopback port without authentication.</summary>
     public bool HasOpenPort { get; set; }
 

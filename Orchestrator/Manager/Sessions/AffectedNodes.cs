@@ -51,7 +51,8 @@ internal static class AffectedNodes
     /// new token signing key always comes with a new CA.</summary>
     private static bool ApiEndpointChanged(AccessSettings? before, AccessSettings? after) =>
         before is not null && after is not null
-        && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
+        && (before.CaCertificate != after.CaCertificate || before.TlsPort != after.TlsPort
+            || !before.Addresses.SequenceEqual(after.Addresses));
 
     private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } next

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
@@ -29,7 +30,10 @@ internal static class AssignmentBuilder
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            ServiceLabels = ExclusiveServices.RequestedLabels(spec),
+            // The label makes an agent keep the task idle.
+            ServiceLabels = DetachedJobs.IsDetached(spec)
+                ? spec.Labels.Remove(OneOffLabels.Source)
+                : ExclusiveServices.RequestedLabels(spec),
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
             Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),

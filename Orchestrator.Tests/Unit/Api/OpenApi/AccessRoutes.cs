@@ -84,9 +84,9 @@ internal static class AccessRoutes
             Parameters = [Space], Response = RouteBody.Of(QueueJson.Wire.QueueDto), Errors = [404],
         },
         new("GET /swarmnet/v1/access", "inspectAccessSettings", "Inspect the access settings") { Response = RouteBody.Of(Json.AccessSettingsDto) },
-        new("POST /swarmnet/v1/access/update", "updateAccessSettings", "Set the API's addresses or the allowed registries")
+        new("POST /swarmnet/v1/access/update", "updateAccessSettings", "Set the API's TLS port and addresses, or the allowed registries")
         {
-            Description = "An absent list is unchanged.", Request = RouteBody.Of(Json.AccessSettingsDto), Errors = [400],
+            Description = "An absent field is unchanged.", Request = RouteBody.Of(Json.AccessSettingsDto), Errors = [400, 409],
         },
         new("POST /swarmnet/v1/access/rotate-ca", "rotateApiCa", "Replace the CA of the API's TLS listener") { Errors = [409] },
         new("GET /swarmnet/v1/audit", "searchAuditLog", "Search the audit logs of all managers")

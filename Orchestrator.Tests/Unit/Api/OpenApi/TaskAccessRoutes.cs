@@ -15,6 +15,15 @@ internal static class TaskAccessRoutes
             Successes = [204],
             Errors = [400, 404, 409],
         },
+        new("POST /swarmnet/v1/tasks/{id}/exec-new", "execDetached", "Start a command in a job that needs no client")
+        {
+            Description = "Responds once the command has begun. The job has its output and exit code.",
+            Parameters = [new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task.")],
+            Request = RouteBody.Of(TaskAccessJson.Wire.ExecRequestDto),
+            Response = RouteBody.Of(TaskAccessJson.Wire.DetachedCommandDto),
+            Successes = [201],
+            Errors = [400, 404, 409],
+        },
         Row("download", "downloadFromTask", "Read files of a task as a tar archive"),
         Row("upload", "uploadToTask", "Extract a tar archive in a task"),
         Row("port-forward", "connectToTask", "Connect to a TCP port on a task's localhost"),

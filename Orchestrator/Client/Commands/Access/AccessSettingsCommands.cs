@@ -1,37 +1,47 @@
+using System.Globalization;
+using Orchestrator.Client.Upgrades;
+
 namespace Orchestrator.Client.Commands.Access;
 
 internal static class AccessSettingsCommands
 {
+    private const string TlsPort = "--tls-port";
+
     public static CliCommand BuildInspect() => new(
-        "access inspect", "Show the API's addresses and CA, and the allowed registries.",
+        "access inspect", "Show the API's TLS port, addresses and CA, and the allowed registries.",
         async (cli, ct) => InspectRun.Write(cli, await cli.Api.InspectAccessAsync(ct)))
     {
         Examples = ["swarmnet access inspect"], Flags = [Flag.Format("json, or a template like '{{.Hosts}}'", "-f")],
     };
 
     public static CliCommand BuildUpdate() => new(
-        "access update", "Set the API's addresses or the allowed registries. Each flag replaces its whole list.",
+        "access update", "Set the API's TLS port and addresses, or the allowed registries. Each flag replaces its "
+        + "whole list.",
         async (cli, ct) =>
         {
             var settings = new AccessSettingsDto
             {
                 Addresses = ListOf(cli, "--address", "auto"),
                 AllowedRegistries = ListOf(cli, "--allow-registry", "all"),
+                TlsPort = cli.Parse(TlsPort, ParsePort),
             };
             if (settings == new AccessSettingsDto())
-                throw CliException.Usage("nothing to change: use --address or --allow-registry");
+                throw CliException.Usage("nothing to change: use --tls-port, --address or --allow-registry");
+            if (settings.TlsPort > 0)
+                await UpgradedManagers.RequireAsync(cli.Api, $"would ignore {TlsPort}", ct);
             await cli.Api.UpdateAccessAsync(settings, ct);
         })
     {
         Examples =
         [
-            "swarmnet access update --address swarm.example.com:2376",
+            "swarmnet access update --tls-port 2376", "swarmnet access update --address swarm.example.com:2376",
             "swarmnet access update --allow-registry ghcr.io/team --allow-registry docker.io/library",
         ],
         Flags =
         [
             Flag.List("--address", "HOST:PORT of the API for clients, or auto for the managers' own", "address"),
             Flag.List("--allow-registry", "Registry or path prefix that images may come from, or all", "registry"),
+            Flag.Text(TlsPort, "Port on which every manager serves the API to users over TLS, or off", "port"),
         ],
     };
 
@@ -55,6 +65,15 @@ internal static class AccessSettingsCommands
             Flag.Switch("--force", "Rotate without asking for confirmation"),
         ],
     };
+
+    private static int ParsePort(string text)
+    {
+        if (text == "off")
+            return 0;
+        return ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
+            ? port
+            : throw new FormatException($"\"{text}\" is not a port from 1 to {ushort.MaxValue}, or off");
+    }
 
     /// <param name="reset">the word that empties the list</param>
     private static IReadOnlyList<string>? ListOf(Invocation cli, string flag, string reset) => cli.List(flag) switch

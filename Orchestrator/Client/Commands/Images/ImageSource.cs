@@ -8,6 +8,9 @@ namespace Orchestrator.Client.Commands.Images;
 internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<string, ArchivedImage>> Images)
     : IDisposable
 {
+    /// <summary>ENOSPC, and Linux's EDQUOT.</summary>
+    private const int NoSpace = 28, QuotaExceeded = 122;
+
     public void Dispose() => Archive.Dispose();
 
     public static string TagOf(string image) => ImageName.TryParse(image, out var name) && name.Digest.Length == 0
@@ -48,6 +51,11 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
         catch (InvalidDataException e)
         {
             throw new CliException(ExitCode.Failed, $"{origin} is not a usable image archive: {e.Message}");
+        }
+        catch (IOException e) when (e.HResult is NoSpace or QuotaExceeded)
+        {
+            throw new CliException(ExitCode.Failed, $"cannot store a temporary copy of {origin}: {e.Message}", null,
+                "Set TMPDIR to a directory with space for the uncompressed images.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

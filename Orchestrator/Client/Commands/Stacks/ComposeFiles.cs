@@ -8,8 +8,7 @@ internal static class ComposeFiles
 {
     public const string Profiles = "--profile";
     public const string EnvironmentFiles = "--env-file";
-
-    private const string Files = "--compose-file";
+    public const string Files = "--compose-file";
 
     private static readonly string[] DefaultNames =
         ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];

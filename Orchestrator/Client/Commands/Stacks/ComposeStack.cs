@@ -8,6 +8,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeployment deployment)
 {
+    /// <summary>The only service that the command deploys, if it is to have no tasks.</summary>
+    public DormantService? Dormant { get; init; }
+
     public async Task<int> RunAsync(CancellationToken ct)
     {
         await using var images = new StackBuild(cli, deployment.IsDryRun);
@@ -28,6 +31,7 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
     {
         var plan = ComposeFiles.Plan(cli, files, deployment.Stack, cli.IsOn(StackBuild.FlagName), deployment.Hint);
         var only = StackDocument.NamedServices(cli, [plan]);
+        Dormant?.RemoveTasks(plan);
         var selected = only is null ? null : SelectedServices.Of(plan.Services.Select(service => service.Spec), only);
         var commit = ReadCommitAsync();
         if (cli.IsOn(StackBuild.FlagName))
@@ -64,6 +68,8 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
             ProjectFiles = await ProjectFileDigests.OfOneShotsAsync(
                 cli.Context, cli.IsOnNode, plan, project?.Services ?? [], ct),
         };
+        if (Dormant is not null)
+            Dormant.RequireNoOtherChange(await deployment.SendAsync(cli, document, ct, isPreview: true));
         var folders = BindFolders.Missing(cli, Selected(), project);
         if (!deployment.IsDryRun && (images.HasPushes || folders.Count > 0)) // a refusal must leave both undone
         {

@@ -1,5 +1,8 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Transport;
+using Orchestrator.Client.Upgrades;
 using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Client.Commands.TaskAccess;
@@ -7,11 +10,16 @@ namespace Orchestrator.Client.Commands.TaskAccess;
 internal static class ExecCommand
 {
     private const string New = "--new";
+    private const string Detach = "--detach";
+    private const string WithEntrypoint = "--with-entrypoint";
 
     /// <summary>Lets the user disconnect from a command that ignores Ctrl-C.</summary>
     private const int InterruptsToDisconnect = 3;
 
     private const int SignalExitBase = 128;
+
+    /// <summary>Longer than the manager's limits for the placement, the pull and the start of a task.</summary>
+    private static readonly TimeSpan DetachTimeout = TimeSpan.FromMinutes(25);
 
     public static CliCommand Build() => new(
         "exec", "Run a command in a running task, and exit with its exit code. TASK is a service, a slot such as "
@@ -20,9 +28,10 @@ internal static class ExecCommand
         Examples =
         [
             "swarmnet exec -it web sh", "swarmnet exec web.2 cat /etc/hosts", "swarmnet exec -i db psql < schema.sql",
-            "swarmnet exec --new web ./manage.py migrate",
+            "swarmnet exec --new web ./manage.py migrate", "swarmnet exec --new --detach web ./manage.py backfill",
+            "swarmnet exec --new --with-entrypoint --profile tools shop_seed",
         ],
-        Usage = ArgumentSyntax.AtLeast(2, "TASK COMMAND [ARG...]"),
+        Usage = ArgumentSyntax.AtLeast(1, "TASK [COMMAND [ARG...]]"),
         StopsAtFirstArgument = true,
         HasTargetBeforeCommand = true,
         ForwardsSignals = true,
@@ -34,15 +43,59 @@ internal static class ExecCommand
             Flag.List("--env", "Set an environment variable; NAME alone takes the local value", "NAME=value", "-e"),
             Flag.Text("--workdir", "Working directory of the command (default: the task's)", "path", "-w"),
             Flag.Text("--user", "User of the command, as name or UID[:GID] (default: the task's)", "user", "-u"),
-            Flag.Switch(New, "Run in a temporary task with the service's image, variables, secrets and volumes; the "
-                + "entrypoint does not run"),
+            Flag.Switch(New, "Run in a temporary task with the service's image, variables, secrets and volumes"),
+            Flag.Switch(Detach, "With --new, run the command as a job that outlives the client, and print the job's "
+                + "name", "-d"),
+            Flag.Switch(WithEntrypoint, "With --new, pass the command to the entrypoint; without a command, run the "
+                + "service's own"),
+            .. DormantService.Flags(),
             ContainerFlag.Create(),
         ],
     };
 
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
+        CheckFlags(cli);
         var request = RequestOf(cli);
+        if (cli.IsOn(Detach) || request.WithEntrypoint)
+            await UpgradedManagers.RequireAsync(cli.Api, $"lacks {(cli.IsOn(Detach) ? Detach : WithEntrypoint)}", ct);
+        if (cli.IsGiven(ComposeFiles.Profiles)
+            && await DormantService.DeployAsync(cli, cli.Arguments[0], ct) is not ExitCode.Ok and var failure)
+            return failure;
+        return await (cli.IsOn(Detach) ? DetachAsync(cli, request, ct) : AttachAsync(cli, request, ct));
+    }
+
+    private static void CheckFlags(Invocation cli)
+    {
+        var fileFlag = DormantService.GivenFlag(cli);
+        if (!cli.IsOn(New) && (Array.Find([Detach, WithEntrypoint], cli.IsOn) ?? fileFlag) is { } flag)
+            throw CliException.Usage($"{flag} applies only to a command in a new task: add {New}");
+        if (fileFlag is not null && !cli.IsGiven(ComposeFiles.Profiles))
+            throw CliException.Usage($"{fileFlag} applies only with {ComposeFiles.Profiles}");
+        if (cli.IsOn(New) && cli.Text(ContainerFlag.Name) is { Length: > 0 })
+            throw CliException.Usage(
+                $"{New} starts only the main container, so it excludes {ContainerFlag.Name}", null,
+                fileFlag is null ? null : $"Name a Compose file with {ComposeFiles.Files}: -c selects a container");
+        if (cli.IsOn(Detach) && (cli.IsOn("--interactive") || cli.IsOn("--tty")))
+            throw CliException.Usage($"a command with {Detach} has no input and no terminal: omit -i and -t");
+    }
+
+    private static async Task<int> DetachAsync(Invocation cli, ExecRequestDto request, CancellationToken ct)
+    {
+        Announce(cli, request);
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = DetachTimeout };
+        var job = await TaskAccessClient.StartDetachedAsync(api, cli.Arguments[0], request, ct);
+        if (job.Warning is { } warning)
+            Warn(cli, warning);
+        cli.Out.WriteLine(job.Name);
+        await cli.Out.FlushAsync(ct);
+        cli.Error.WriteLine($"Read its output: swarmnet service logs --follow {job.Name}");
+        cli.Error.WriteLine($"Wait for its exit code: swarmnet service wait --exit-code {job.Name}");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> AttachAsync(Invocation cli, ExecRequestDto request, CancellationToken ct)
+    {
         await using var client = await OpenAsync(cli, request, ct);
         using var signals = new SignalQueue();
         using var raw = request is { Tty: true, Stdin: true } ? LocalTerminal.EnterRawMode() : null;
@@ -67,18 +120,21 @@ internal static class ExecCommand
         if (!cli.IsOn(New))
             return await TaskAccessClient.ExecAsync(
                 cli.Api, ContainerFlag.AddressOf(cli, cli.Arguments[0]), request, ct);
-        if (cli.Text(ContainerFlag.Name) is { Length: > 0 })
-            throw CliException.Usage($"{New} starts only the main container, so it excludes {ContainerFlag.Name}");
-        cli.Error.WriteLine($"Starting a new task of {cli.Arguments[0]}, without its entrypoint");
+        Announce(cli, request);
         return await TaskAccessClient.ExecInNewTaskAsync(
-            cli.Api, cli.Arguments[0], request,
-            warning => cli.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}"), ct);
+            cli.Api, cli.Arguments[0], request, warning => Warn(cli, warning), ct);
     }
+
+    private static void Announce(Invocation cli, ExecRequestDto request) => cli.Error.WriteLine(
+        $"Starting a new task of {cli.Arguments[0]}{(request.WithEntrypoint ? "" : ", without its entrypoint")}");
+
+    private static void Warn(Invocation cli, string warning) =>
+        cli.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}");
 
     private static ExecRequestDto RequestOf(Invocation cli)
     {
         string[] command = [.. cli.Arguments.Skip(1)];
-        if (command is [['-', ..], ..])
+        if (!cli.IsOn(WithEntrypoint) && command is [] or [['-', ..], ..])
             throw CliException.Usage(
                 "a command must follow the task, and flags must precede --", null, "Example: swarmnet exec -it web sh");
         var (columns, rows) = LocalTerminal.Size();
@@ -92,6 +148,7 @@ internal static class ExecCommand
             Tty = cli.IsOn("--tty"),
             Columns = columns,
             Rows = rows,
+            WithEntrypoint = cli.IsOn(WithEntrypoint),
         };
         return request is { Tty: true, Stdin: true } && !LocalTerminal.IsTerminal(0)
             ? throw CliException.Usage("standard input is not a terminal", null, "Omit -t when you pipe input.")

@@ -33,6 +33,12 @@ internal sealed class TaskAccessClient : IAsyncDisposable
         ApiClient api, string target, ExecRequestDto request, Action<string> warn, CancellationToken ct) =>
         OpenAsync(api, Route(target, "exec-new"), request, TaskAccessJson.Wire.ExecRequestDto, ct, warn);
 
+    /// <summary>Returns once the command has begun.</summary>
+    public static Task<DetachedCommandDto> StartDetachedAsync(
+        ApiClient api, string target, ExecRequestDto request, CancellationToken ct) => api.PostAsync(
+        Route(target, "exec-new"), ApiBody.Of(request, TaskAccessJson.Wire.ExecRequestDto),
+        TaskAccessJson.Wire.DetachedCommandDto, ct);
+
     public static Task<TaskAccessClient> DownloadAsync(
         ApiClient api, TaskAddress target, DownloadRequestDto request, CancellationToken ct) =>
         OpenAsync(api, Route(target, "download"), request, TaskAccessJson.Wire.DownloadRequestDto, ct);

@@ -21,5 +21,9 @@ public sealed record AccessSettings : SingletonObject
     /// <summary>Registries or repository prefixes that images may come from; empty allows all.</summary>
     [Key(5)] public ImmutableArray<string> AllowedRegistries { get; init; } = [];
 
+    /// <summary>The port on which every manager serves the API over TLS, unless its daemon has a TLS listener of its
+    /// own; 0 for none.</summary>
+    [Key(6)] public int TlsPort { get; init; }
+
     public override string Key => OnlyKey;
 }

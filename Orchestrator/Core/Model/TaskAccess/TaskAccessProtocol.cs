@@ -35,6 +35,10 @@ public sealed record ExecStreamRequest : StreamRequest
 
     /// <summary>If set, the node archives the output, and adds the fields about itself and the task.</summary>
     [Key(11)] public ArchiveSource? ArchivedAs { get; init; }
+
+    /// <summary>If set, the task's image. Its entrypoint then precedes <see cref="Command"/>, and its own command
+    /// replaces an empty one.</summary>
+    [Key(12)] public string EntrypointImage { get; init; } = "";
 }
 
 /// <summary>Transfers a tar archive from or to a task.</summary>

@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>The API's public addresses and CA, and the list of allowed registries.</summary>
+/// <summary>The API's TLS port, public addresses and CA, and the list of allowed registries.</summary>
 internal sealed class AccessSettingsEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/access";
@@ -29,6 +29,7 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
         {
             Addresses = state.Access?.Addresses ?? [],
             AllowedRegistries = state.Access?.AllowedRegistries ?? [],
+            TlsPort = state.Access?.TlsPort ?? 0,
             Hosts = AccessSetup.HostsOf(state, context),
             CaCertificate = state.Access?.CaCertificate,
         }, AccessJson.Wire.AccessSettingsDto);
@@ -41,12 +42,18 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
         var addresses = Wire.OptionalSet("Addresses", request.Addresses, MaxEntries, Address);
         var registries =
             Wire.OptionalSet("AllowedRegistries", request.AllowedRegistries, MaxEntries, ImagePolicy.Normalize);
+        if (request.TlsPort is { } port)
+            TlsPortChange.Check(context, manager, port);
         await AccessSetup.EnsureAsync(manager, http.RequestAborted);
-        await manager.CommitAndRespondAsync(http, state => [Change.Update(state.Access! with
+        await manager.CommitAsync(state => [Change.Update(state.Access! with
         {
             Addresses = addresses ?? state.Access.Addresses,
             AllowedRegistries = registries ?? state.Access.AllowedRegistries,
-        })]);
+            TlsPort = request.TlsPort ?? state.Access.TlsPort,
+        })], http.RequestAborted);
+        if (request.TlsPort is { } stored)
+            await TlsPortChange.AwaitListenerAsync(context, stored, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status200OK);
     }
 
     /// <summary>Client certificates stay valid, because they are recognized by digest, not by issuer.</summary>

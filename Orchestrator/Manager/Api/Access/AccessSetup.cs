@@ -11,13 +11,15 @@ internal static class AccessSetup
         manager.CommitAsync(
             state => state.Access is null ? [Change.Create(ApiAuthority.Create(manager.Time.GetUtcNow()))] : [], ct);
 
-    /// <summary>The <c>tcp://</c> addresses for clients. Managers are assumed to use this one's port.</summary>
+    /// <summary>The <c>tcp://</c> addresses for clients. Without a port in the cluster's settings, all
+    /// managers are assumed to use this one's.</summary>
     public static string[] HostsOf(StateSnapshot state, ApiContext api) =>
-        HostsOf(state, api.Node.Status.NodeId, api.Node.Engine.Hostname, api.TlsPort ?? Defaults.ApiPort);
+        HostsOf(state, api.Node.Status.NodeId, api.Node.Engine.Hostname, api.TlsPort);
 
     /// <inheritdoc cref="HostsOf(StateSnapshot, ApiContext)"/>
-    public static string[] HostsOf(StateSnapshot state, NodeId? self, string hostname, int port)
+    public static string[] HostsOf(StateSnapshot state, NodeId? self, string hostname, int? ownPort)
     {
+        var port = state.Access is { TlsPort: > 0 and var common } ? common : ownPort ?? Defaults.ApiPort;
         var addresses = state.Access?.Addresses is { IsEmpty: false } given
             ? given
             : state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager || node.Id == self)

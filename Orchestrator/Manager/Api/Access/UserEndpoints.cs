@@ -103,8 +103,8 @@ internal sealed class UserEndpoints(ApiContext context)
             issued.Warning = "this manager also serves the API on a loopback port without authentication, which a "
                 + "user's registry can make the engine call: remove --host tcp://127.0.0.1";
         else if (context.TlsPort is null)
-            issued.Warning = "this manager does not serve the API over TLS: start the managers with "
-                + $"--host tcp://0.0.0.0:{Defaults.ApiPort}";
+            issued.Warning = "this manager does not serve the API over TLS: "
+                + (context.TlsError ?? $"run swarmnet access update --tls-port {Defaults.ApiPort}");
         await Respond.JsonAsync(http, StatusCodes.Status201Created, issued, AccessJson.Wire.IssuedCredentialDto);
     }
 

@@ -31,6 +31,9 @@ internal sealed class DoctorEndpoints(ApiContext context)
         var findings = Diagnosis.Of(diagnostics).Select(FindingMapper.ToDto).ToList();
         if (context.Manager is { } manager)
         {
+            findings.AddRange(TlsListenerDiagnosis
+                .Of(manager.Store.Current, context.TlsPort, context.HasOwnTlsListener, context.TlsError)
+                .Select(FindingMapper.ToDto));
             findings.AddRange(ProblemsOf(manager, diagnostics));
             // The checks of domains repeat the problems of routes and certificates.
             var known = findings.Select(finding => finding.What).ToHashSet(StringComparer.Ordinal);

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
@@ -30,6 +31,8 @@ internal static class ServiceRemoval
         [
             .. UpdateGate.PauseDependentsOf(state, service, now), .. RemovalOrder.RemovalChanges(state, service, now),
             .. FinishedServices.MarkInHistory(state, [service]),
+            // These jobs only hold results, but would keep the service's networks and secrets in use.
+            .. FeatureIndex.OneOffsOf(state, service.Id).Where(DetachedJobs.HasFinished).Select(Change.Delete),
         ];
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
@@ -35,6 +36,7 @@ public sealed class OneOffSessions
 
     internal IEnumerable<Service> OrphanedJobs(StateSnapshot state, NodeId self) =>
         from job in FeatureIndex.OneOffs(state)
+        where !DetachedJobs.IsDetached(job.Spec)
         let owner = new NodeId(job.Spec.Labels.GetValueOrDefault(OneOffLabels.Manager, ""))
         where owner == self
             ? !_open.ContainsKey(job.Spec.Name)

@@ -13,6 +13,7 @@ using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
@@ -29,6 +30,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
     {
         routes.MapGet($"{Prefix}/exec", Serve(TaskAccessRequests.Exec)).Requires(Verb.Create, ExecKind);
         routes.MapGet($"{Prefix}/exec-new", WithWebSockets(ServeInNewTaskAsync)).Requires(Verb.Create, ExecKind);
+        routes.MapPost($"{Prefix}/exec-new", StartDetachedAsync).Requires(Verb.Create, ExecKind);
         routes.MapGet($"{Prefix}/download", Serve(TaskAccessRequests.Download)).Requires(Verb.Read, "task-archive");
         routes.MapGet($"{Prefix}/upload", Serve(TaskAccessRequests.Upload)).Requires(Verb.Update, "task-archive");
         routes.MapGet($"{Prefix}/port-forward", Serve(TaskAccessRequests.Port)).Requires(Verb.Create, "port-forward");
@@ -80,10 +82,25 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
 
         async Task<(NodeId, StreamRequest)> StartAsync(ReadOnlyMemory<byte> json)
         {
-            var request = TaskAccessRequests.Exec(default, json);
+            var dto = TaskAccessRequests.ReadExec(json);
+            var request = TaskAccessRequests.Exec(default, dto);
+            if (dto.WithEntrypoint)
+                request = ExecEntrypoint.AddTo(request, job.Source);
             var task = await job.StartAsync(ct);
+            ExecEntrypoint.RequireSupport(request, manager.State.Node(task.NodeId));
             return (task.NodeId!.Value, request with { TaskId = task.Id, ArchivedAs = job.ArchivedAs });
         }
+    }
+
+    private async Task StartDetachedAsync(HttpContext http)
+    {
+        var manager = RequireManager(http);
+        var command =
+            TaskAccessRequests.Detached(await RequestBody.ReadAsync(http, TaskAccessJson.Wire.ExecRequestDto));
+        ClusterFormat.RequireCurrent(manager); // an older manager would remove the job, which has no session
+        await using var job = OneOffJob.Plan(manager, http.RouteText("id"), context.Node.Status.NodeId!.Value, command);
+        var started = await job.StartDetachedAsync(http.RequestAborted);
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, started, TaskAccessJson.Wire.DetachedCommandDto);
     }
 
     /// <summary>The same-origin policy does not cover WebSockets: any site could reach the loopback port.</summary>

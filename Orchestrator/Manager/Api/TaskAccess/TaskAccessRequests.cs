@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Orchestrator.Control.Jobs;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
@@ -8,20 +9,26 @@ internal static class TaskAccessRequests
 {
     public static ExecStreamRequest Exec(TaskId task, ReadOnlyMemory<byte> json)
     {
-        var dto = Read(json, TaskAccessJson.Wire.ExecRequestDto);
-        Require(dto.Cmd is [{ Length: > 0 }, ..], "Cmd: a program is required");
-        Require(
-            dto.Cmd.Concat(dto.Env).Append(dto.WorkingDir).Append(dto.User).All(IsText),
-            "Cmd, Env, WorkingDir and User must be strings without NUL bytes");
-        Require(
-            dto.Env.All(variable => variable.IndexOf('=', StringComparison.Ordinal) > 0),
-            "Env: each variable must have the form NAME=value");
-        Require(dto.WorkingDir is "" or ['/', ..], "WorkingDir: the path must be absolute");
-        Require(IsShort(dto.Columns) && IsShort(dto.Rows), "Columns and Rows must be between 1 and 65535");
-        return new()
+        var dto = ReadExec(json);
+        Require(!dto.WithEntrypoint, "WithEntrypoint: only a new task can run the entrypoint");
+        return Exec(task, dto);
+    }
+
+    public static ExecRequestDto ReadExec(ReadOnlyMemory<byte> json) =>
+        Validate(Read(json, TaskAccessJson.Wire.ExecRequestDto));
+
+    public static ExecStreamRequest Exec(TaskId task, ExecRequestDto dto) => new()
+    {
+        TaskId = task, Command = [.. dto.Cmd], Env = [.. dto.Env], WorkingDir = dto.WorkingDir, User = dto.User,
+        Stdin = dto.Stdin, Tty = dto.Tty, Columns = dto.Columns, Rows = dto.Rows,
+    };
+
+    public static OneOffCommand Detached(ExecRequestDto dto)
+    {
+        Require(Validate(dto) is { Stdin: false, Tty: false }, "Stdin and Tty: a detached command has no client");
+        return new([.. dto.Cmd], dto.WithEntrypoint)
         {
-            TaskId = task, Command = [.. dto.Cmd], Env = [.. dto.Env], WorkingDir = dto.WorkingDir, User = dto.User,
-            Stdin = dto.Stdin, Tty = dto.Tty, Columns = dto.Columns, Rows = dto.Rows,
+            Env = [.. dto.Env], WorkingDir = dto.WorkingDir, User = dto.User,
         };
     }
 
@@ -50,6 +57,20 @@ internal static class TaskAccessRequests
         var port = Read(json, TaskAccessJson.Wire.PortForwardRequestDto).Port;
         Require(IsShort(port), "Port must be between 1 and 65535");
         return new() { TaskId = task, Port = port };
+    }
+
+    private static ExecRequestDto Validate(ExecRequestDto dto)
+    {
+        Require(dto.WithEntrypoint || dto.Cmd is [{ Length: > 0 }, ..], "Cmd: a program is required");
+        Require(
+            dto.Cmd.Concat(dto.Env).Append(dto.WorkingDir).Append(dto.User).All(IsText),
+            "Cmd, Env, WorkingDir and User must be strings without NUL bytes");
+        Require(
+            dto.Env.All(variable => variable.IndexOf('=', StringComparison.Ordinal) > 0),
+            "Env: each variable must have the form NAME=value");
+        Require(dto.WorkingDir is "" or ['/', ..], "WorkingDir: the path must be absolute");
+        Require(IsShort(dto.Columns) && IsShort(dto.Rows), "Columns and Rows must be between 1 and 65535");
+        return dto;
     }
 
     /// <summary>As for <c>docker cp</c>, a path starts at the root, not at the working directory.</summary>

@@ -62,6 +62,7 @@ internal static class SlackMessage
     /// <summary>Never cuts within an escape sequence or a surrogate pair.</summary>
     private static void Append(StringBuilder text, string line, int limit)
     {
+        var index = 0;
         foreach (var rune in line.EnumerateRunes())
         {
             var escaped = rune.Value switch
@@ -69,6 +70,7 @@ internal static class SlackMessage
                 '&' => "&amp;",
                 '<' => "&lt;",
                 '>' => "&gt;",
+                '@' when MayMention(line.AsSpan(index + 1)) => "@\u200B", // a zero-width space
                 _ when Rune.IsControl(rune) || rune.Value is 0x2028 or 0x2029 => " ",
                 _ => rune.ToString(),
             };
@@ -78,6 +80,14 @@ internal static class SlackMessage
                 return;
             }
             text.Append(escaped);
+            index += rune.Utf16SequenceLength;
         }
     }
+
+    /// <summary>Discord ignores <c>mrkdwn</c>, and finds <c>@everyone</c>, <c>@here</c>, <c>&lt;@USER&gt;</c> and
+    /// <c>&lt;@&amp;ROLE&gt;</c> in any text. Any other <c>@</c> stays, so that an image's digest can be copied.
+    /// </summary>
+    private static bool MayMention(ReadOnlySpan<char> rest) => rest is [(>= '0' and <= '9') or '!' or '&', ..]
+        || rest.StartsWith("everyone", StringComparison.OrdinalIgnoreCase)
+        || rest.StartsWith("here", StringComparison.OrdinalIgnoreCase);
 }

@@ -20,6 +20,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
 
     public async Task<int> RunAsync(ExecStreamRequest request, CancellationToken ct)
     {
+        if (request.EntrypointImage.Length > 0)
+            request = request with { Command = await WithEntrypointAsync(request.Command, ct) };
         var parameters = new Engine.ContainerExecCreateParameters
         {
             Cmd = [.. request.Command], Env = [.. request.Env], WorkingDir = request.WorkingDir, User = request.User,
@@ -51,6 +53,19 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
                 await (request.KillsChildrenFirst ? process.KillChildrenFirstAsync(time) : process.StopAsync(time));
             throw;
         }
+    }
+
+    /// <summary>Reads the image by its ID, because its tag may have moved since the container was created.</summary>
+    private async Task<ImmutableArray<string>> WithEntrypointAsync(ImmutableArray<string> words, CancellationToken ct)
+    {
+        if (await engine.FindContainerAsync(containerId, ct) is not { } container
+            || await engine.FindImageAsync(container.Image, ct) is not { } image)
+            throw new RuntimeException(RuntimeFailure.NotFound, "the task's container or its image is gone");
+        var entrypoint = image.Config?.Entrypoint is null or [""] ? [] : image.Config.Entrypoint;
+        ImmutableArray<string> command = [.. entrypoint, .. words.IsEmpty ? image.Config?.Cmd ?? [] : words];
+        return command.IsEmpty
+            ? throw RuntimeException.Rejected("the image has neither an entrypoint nor a command: specify a command")
+            : command;
     }
 
     private async Task<int> RelayAsync(

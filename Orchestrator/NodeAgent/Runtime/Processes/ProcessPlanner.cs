@@ -47,15 +47,16 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
+    /// <summary>The program that takes the place of the image's entrypoint.</summary>
+    internal static string ProgramOf(string image, ProcessRuntimeOptions options) =>
+        ProgramPath.FromImage(image) is var name && name == SelfImage ? options.SelfPath : name;
+
     private ImmutableArray<string> ResolveCommand(
         ContainerSpec spec, string path, string directory, SandboxPlan sandbox)
     {
         ImmutableArray<string> argv = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
         if (spec.Command.IsEmpty || argv.IsEmpty)
-        {
-            var name = ProgramPath.FromImage(spec.Image);
-            argv = [name == SelfImage ? options.SelfPath : name, .. spec.Args];
-        }
+            argv = [ProgramOf(spec.Image, options), .. spec.Args];
 
         if (argv.Any(arg => arg.Contains('\0')))
             Unsupported.Reject("an argument contains a NUL byte");

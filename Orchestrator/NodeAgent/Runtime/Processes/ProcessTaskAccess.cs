@@ -9,8 +9,12 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// process, and connects the client to its standard input and output.</summary>
 internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessInspector inspector) : ITaskAccess
 {
-    public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct) =>
-        RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
+    public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct)
+    {
+        if (request.EntrypointImage is { Length: > 0 } image)
+            request = request with { Command = [ProcessPlanner.ProgramOf(image, options), .. request.Command] };
+        return RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
+    }
 
     public Task CopyAsync(string containerId, CopyStreamRequest request, Stream client, CancellationToken ct) =>
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
