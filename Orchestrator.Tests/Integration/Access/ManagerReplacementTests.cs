@@ -14,7 +14,8 @@ internal sealed class ManagerReplacementTests
         await cluster.MustAsync("node promote host2 host3");
         await cluster.Manager.WaitReachableAsync(Managers);
         await cluster.MustAsync("access update --tls-port 2376");
-        var token = (await cluster.MustAsync("user create ci --role deployer --token")).Output.Trim();
+        // A deployer may not run tasks as processes, and these hosts have no engines.
+        var token = (await cluster.MustAsync("user create ci --role admin --token")).Output.Trim();
         var ca = Path.Combine(cluster.Lab.Directory, "ca.pem");
         await File.WriteAllTextAsync(ca, (await cluster.MustAsync("access ca")).Output);
         var all = Enumerable.Range(1, cluster.Hosts).ToArray();
