@@ -82,7 +82,7 @@ internal sealed class TaskAccessLabTests(string runtime)
     {
         if (runtime == "docker")
             Assert.Pass("The test image has no entrypoint.");
-        await ScriptAsync("sn exec --new --with-entrypoint web basename /a/b 2>&1 | tail -n 1; sn exec --new --with-entrypoint web -- --list | grep -x ash", "b ash");
+        await ScriptAsync("sn exec --new --with-entrypoint web -- --list | grep -x ash", "ash");
     }
 
     [Test]

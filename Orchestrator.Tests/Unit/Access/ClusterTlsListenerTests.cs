@@ -11,7 +11,6 @@ using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Executable.Listeners;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Tests.Support.CommandLine;
-using Orchestrator.Tests.Support.Security;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
 namespace Orchestrator.Tests.Unit.Access;

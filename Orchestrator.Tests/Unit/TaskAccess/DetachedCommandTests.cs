@@ -115,6 +115,15 @@ public sealed class DetachedCommandTests
     }
 
     [Test]
+    public async Task A_finished_job_that_gets_a_schedule_counts_against_the_quota_again()
+    {
+        await StartBackfillAsync();
+        Finish();
+        await _shop.SucceedAsync($"service update -d --schedule '0 3 1 1 *' {Job.Spec.Name}");
+        Assert.That((Job.Job!.Newest!.IsActive, QuotaUsage.Of(State, Job).Tasks), Is.EqualTo((false, 1m)));
+    }
+
+    [Test]
     public async Task A_running_job_outlives_its_service_and_expires_a_week_after_its_end()
     {
         await StartBackfillAsync();

@@ -7,10 +7,13 @@ namespace Orchestrator.Control.Jobs;
 public static class DetachedJobs
 {
     public static bool IsDetached(ServiceSpec spec) =>
-        spec.Mode.IsJob && spec.Labels.ContainsKey(OneOffLabels.Detached);
+        spec.Mode.Kind == ModeKind.ReplicatedJob && spec.Labels.ContainsKey(OneOffLabels.Detached);
 
+    /// <summary>Whether the job gets no task without a new request. Anyone can set the label, also on a job that a
+    /// schedule or a stack runs again.</summary>
     public static bool HasFinished(Service service) =>
-        service.Job?.Newest is { IsActive: false } && IsDetached(service.Spec);
+        service is { Job.Newest.IsActive: false, Spec: var spec } && IsDetached(spec) && !JobRuns.IsScheduled(spec)
+        && !ServiceOptions.Run.IsSet(spec) && !spec.Labels.ContainsKey(StackLabels.Namespace);
 
     /// <summary>Whether a task of the run may have begun the command, so that no other task may follow it.</summary>
     internal static bool HasBegun(StateSnapshot state, ServiceId id, ulong run) =>
