@@ -31,6 +31,8 @@ internal sealed class SshTests
 
             await home.SucceedAsync("context", "create", "lab", "--host", host + daemon.Socket);
             await home.SucceedAsync("context", "use", "lab");
+            // A busy machine may exceed the time limit of a completion.
+            await Eventually.Get("the completion", () => home.SwarmnetAsync("__complete", "--", "service", "ps", ""), result => result.All == "web\n");
             var exec = await home.SwarmnetAsync("exec", "web", "sh", "-c", "echo inside; exit 9");
             Assert.That((exec.ExitCode, exec.All), Is.EqualTo((9, "inside\n")));
             var content = string.Join('\n', Enumerable.Range(0, 300_000));

@@ -72,7 +72,7 @@ public sealed class CliReferenceTests
     [TestCase("service webhook --l", "--ls")]
     public async Task Completion_follows_the_old_and_the_new_name(string typed, string expected)
     {
-        var completer = new Completer(Catalog.Root, _ => Task.FromResult<IReadOnlyList<string>>([]));
+        var completer = new Completer(Catalog.Root, (_, _) => Task.FromResult<IReadOnlyList<string>>([]));
         Assert.That(await completer.CandidatesAsync(typed.Split(' ')), Is.EqualTo([expected]));
     }
 
@@ -82,7 +82,7 @@ public sealed class CliReferenceTests
     [TestCase("sample web --p", "--port")]
     public async Task Host_commands_are_completed(string typed, string expected)
     {
-        var completer = new Completer(Catalog.Root, _ => Task.FromResult<IReadOnlyList<string>>([]))
+        var completer = new Completer(Catalog.Root, (_, _) => Task.FromResult<IReadOnlyList<string>>([]))
         {
             HostCommands = [DaemonCommand.Create(), SampleCommand.Create()],
         };

@@ -69,6 +69,15 @@ public sealed class CompletionTests
     [TestCase("explain service |", "db web")]
     [TestCase("explain node |", "node1")]
     [TestCase("join-token |", "manager worker")]
+    [TestCase("-n |", "blue default")]
+    [TestCase("--namespace b", "blue")]
+    [TestCase("stack deploy -n |", "blue default")]
+    [TestCase("stack ls --n|", "--namespace")]
+    [TestCase("service logs -n |", "")]
+    [TestCase("service logs -n 5 |", "db web")]
+    [TestCase("-n blue service ps |", "api")]
+    [TestCase("service ps -n blue |", "api")]
+    [TestCase("secret update --namespace=blue |", "key")]
     [TestCase("nonsense |", "")]
     [TestCase("--nonsense |", "")]
     public async Task Completions_include_commands_flags_and_live_object_names(string line, string expected)
@@ -77,6 +86,9 @@ public sealed class CompletionTests
             .On("GET /services", """[{"ID":"1","Spec":{"Name":"web"}},{"ID":"2","Spec":{"Name":"db","Labels":{"com.docker.stack.namespace":"shop"}}}]""")
             .On("GET /networks", """[{"Id":"1","Name":"my_net"},{"Id":"2","Name":"host"}]""")
             .On("GET /secrets", """[{"ID":"1","Spec":{"Name":"password"}}]""")
+            .On("GET /swarmnet/v1/namespaces", """[{"Name":"default"},{"Name":"blue"}]""")
+            .On("GET /ns/blue/services", """[{"ID":"3","Spec":{"Name":"api"}}]""")
+            .On("GET /ns/blue/secrets", """[{"ID":"2","Spec":{"Name":"key"}}]""")
             .On("GET /hooks", """[{"ID":"1","Spec":{"Name":"alarm"}}]""")
             .On("GET /nodes", """[{"ID":"n","Description":{"Hostname":"node1"}}]""");
         // The fake clock disables the completion timeout, which a busy machine could exceed.

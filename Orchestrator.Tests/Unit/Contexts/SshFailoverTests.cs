@@ -112,6 +112,26 @@ internal sealed class SshFailoverTests : IDisposable
         Assert.That(outcome.Error, Does.Contain("ssh -L 2378:127.0.0.1:2378 -N -p 2222 admin@host2\n"));
     }
 
+    [Test]
+    public async Task Completion_allows_no_prompt_and_records_no_failover()
+    {
+        await StartClusterAsync();
+        _daemons.Remove("host1");
+        var before = await _home.SucceedAsync("context", "inspect");
+        var outcome = await CliRun.RunAsync(
+            context => _home.Apply(context) with
+            {
+                Clock = new FakeTimeProvider(),
+                StartSsh = arguments => arguments.Contains(SshAddress.NoPrompts) ? Connect(arguments) : throw new IOException("a prompt"),
+            },
+            ["__complete", "--", "node", "inspect", ""]);
+        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, "host1\nhost2\nhost3\n", "")));
+        Assert.That(await _home.SucceedAsync("context", "inspect"), Is.EqualTo(before));
+        _logins.Clear();
+        await RunAsync("node", "ls");
+        Assert.That(_logins.First(), Is.EqualTo("host1"));
+    }
+
     private int Removals(string host) => _daemons[host].Seen.Count(request => request.Method == "DELETE");
 
     private async Task StartClusterAsync(string prefix = "host")

@@ -12,8 +12,9 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
     private const string TokenFileVariable = "SWARMNET_TOKEN_FILE";
     private const string CaVariable = "SWARMNET_CA_CERT";
 
-    /// <summary>False where the process may exit before a renewed login is saved, which would lose it.</summary>
-    public bool RenewsLogin { get; init; } = true;
+    /// <summary>False where the process may exit before a renewed login is saved, which would lose it, and where the
+    /// user would not see the warning of a failover.</summary>
+    public bool UpdatesContext { get; init; } = true;
 
     public HostChoice HostChoice { get; init; }
 
@@ -143,7 +144,10 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
             return address;
         var isOfContext = context is not null && hosts is null;
         var managers = new SshManagers(
-            cli, isOfContext ? name : null, isOfContext ? settings : new() { Hosts = settings.Hosts }, HostChoice);
+            cli, isOfContext ? name : null, isOfContext ? settings : new() { Hosts = settings.Hosts }, HostChoice)
+        {
+            UpdatesContext = UpdatesContext,
+        };
         return address with
         {
             Transport = managers.Connect(), FirstOfSeveral = settings.Hosts.Count > 1 ? address.ToString() : null,
@@ -201,7 +205,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
         if (settings.Login is not null || !settings.HasCredential)
             return target with
             {
-                Token = RenewsLogin
+                Token = UpdatesContext
                     ? new LoginRenewal(cli, name, settings).TokenAsync
                     : _ => Task.FromResult(settings.Login?.Token),
                 CredentialHint = LoginRenewal.HintFor(name),

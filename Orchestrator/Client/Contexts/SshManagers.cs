@@ -39,6 +39,9 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
     /// </summary>
     private readonly Dictionary<SshAddress, (ApiAddress Host, SwarmInfoDto Info)> _strangers = [];
 
+    /// <inheritdoc cref="AddressSelection.UpdatesContext"/>
+    public bool UpdatesContext { get; init; } = true;
+
     private SshAddress? RecentFailover => saved.LastFailover is { } last
         && (cli.Clock.GetUtcNow() - last.At).Duration() < FailoverPeriod
             ? Addresses.FirstOrDefault(address => address.ToString() == last.Address)
@@ -132,7 +135,7 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
 
     private async Task SaveAsync(Func<ClusterContext, ClusterContext> change, CancellationToken ct)
     {
-        if (name is null)
+        if (name is null || !UpdatesContext)
             return;
         try
         {

@@ -9,6 +9,9 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
     public const string Scheme = "ssh://";
     public const string DialCommand = "dial-stdio";
 
+    /// <summary>An option of ssh: a login that needs a password or a confirmation fails instead.</summary>
+    public const string NoPrompts = "-oBatchMode=yes";
+
     /// <summary>The arguments of ssh for a connection to the daemon.</summary>
     public IReadOnlyList<string> Arguments => [.. Login, .. RemoteCommand];
 

@@ -49,10 +49,11 @@ internal sealed class SshLogins
             var key = SshAddress.AccountOf(arguments);
             var login = _logins.GetValueOrDefault(key) ?? new Login(NextSocket(), Master: null);
             var masterPid = login.Master is { IsRunning: true } running ? $"{running.ProcessId}" : "";
-            var stream = new SshStream(
-                ChildProcess.Start(
-                    ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.ControlPath, masterPid, .. arguments])),
-                carriesHttp: arguments[^1] == SshAddress.DialCommand);
+            var start =
+                ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.ControlPath, masterPid, .. arguments]);
+            if (arguments.Contains(SshAddress.NoPrompts)) // a jump host's ssh inherits variables, but no options
+                (start.Environment["SSH_ASKPASS"], start.Environment["SSH_ASKPASS_REQUIRE"]) = ("false", "force");
+            var stream = new SshStream(ChildProcess.Start(start), carriesHttp: arguments[^1] == SshAddress.DialCommand);
             _logins[key] = masterPid.Length > 0 ? login : login with { Master = stream };
             return stream;
         }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Services;
@@ -7,8 +8,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.CommandLine.Completion;
 
-/// <param name="names">lists the existing objects of a kind; empty if the daemon cannot be queried</param>
-internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
+/// <param name="list">lists the existing objects of a kind, where the line's global flags point</param>
+internal sealed class Completer(CommandEntry root, Func<GlobalOptions, ArgumentKind, Task<IReadOnlyList<string>>> list)
 {
     /// <summary>Commands such as <c>daemon</c>, which the executable adds to those of the CLI client.</summary>
     public IEnumerable<Command> HostCommands { get; init; } = [];
@@ -24,22 +25,53 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
 
     private async Task<IReadOnlyList<string>> CandidatesAsync(List<string> before, string typed)
     {
-        var found = CommandFinder.Find(root, GlobalOptions.Read(before).Args);
+        var isAfterNamespaceFlag = before is [.., "--namespace" or "-n"];
+        var globals = GlobalOptions.Read(isAfterNamespaceFlag ? before[..^1] : before);
+        var found = CommandFinder.Find(root, globals.Args);
         if (found.Entry.Build is not { } build)
+        {
+            if (isAfterNamespaceFlag && globals.Args.Count == 0)
+                return await list(globals, AccessClient.NamespaceKind);
             return found.Args.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed);
+        }
         var command = build();
-        if (OptionAwaitingValue(command, before) is { } option)
+        var (options, arguments) = WithFlagsAfterCommand(globals, command, found.Args);
+        var option = OptionAwaitingValue(command, before);
+        if (isAfterNamespaceFlag && option is null or { Name: "--namespace" })
+            return await NamesAsync(AccessClient.NamespaceKind);
+        if (option is not null)
             return option.Name switch
             {
-                "--network" or "--network-add" or "--network-rm" => await names(NetworkClient.Kind),
-                "--network-from" or "--volumes-from" => await names(ServiceClient.Kind),
-                "--secret" or "--secret-add" or "--secret-rm" => await names(SecretOrConfigClient.Secret),
-                "--config" or "--config-add" or "--config-rm" => await names(SecretOrConfigClient.Config),
+                "--network" or "--network-add" or "--network-rm" => await NamesAsync(NetworkClient.Kind),
+                "--network-from" or "--volumes-from" => await NamesAsync(ServiceClient.Kind),
+                "--secret" or "--secret-add" or "--secret-rm" => await NamesAsync(SecretOrConfigClient.Secret),
+                "--config" or "--config-add" or "--config-rm" => await NamesAsync(SecretOrConfigClient.Config),
                 _ => ValuesOf(option.Name),
             };
         return typed.StartsWith('-')
-            ? [.. command.Options.Select(known => known.Name), "--help"]
-            : await ArgumentsAsync(command, found.Args.Count);
+            ? [.. command.Options.Select(known => known.Name), "--namespace", "--help"]
+            : await ArgumentsAsync(command, arguments, NamesAsync);
+
+        Task<IReadOnlyList<string>> NamesAsync(ArgumentKind kind) => list(options, kind);
+    }
+
+    /// <summary>A flag of the command takes precedence, such as <c>-n</c> for the number of log lines.</summary>
+    /// <returns>the global flags, and the number of the other words</returns>
+    private static (GlobalOptions Options, int Others) WithFlagsAfterCommand(
+        GlobalOptions options, CliCommand command, IReadOnlyList<string> words)
+    {
+        var others = 0;
+        for (var i = 0; i < words.Count; i++)
+        {
+            var parts = words[i].Split('=', 2);
+            var isGlobal = GlobalOptions.MayFollowCommand(parts[0])
+                && !command.Options.Any(own => own.Name == parts[0] || own.Aliases.Contains(parts[0]));
+            if (isGlobal && (parts.Length > 1 || i + 1 < words.Count))
+                options = options.With(parts[0], parts.Length > 1 ? parts[1] : words[++i]);
+            else
+                others++;
+        }
+        return (options, others);
     }
 
     private string[] GroupCandidates(FoundCommand found, string typed)
@@ -83,7 +115,9 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
         _ => OptionFlags.ChoicesOf(flag),
     };
 
-    private async Task<IReadOnlyList<string>> ArgumentsAsync(CliCommand command, int before) => command.Completes switch
+    private static async Task<IReadOnlyList<string>> ArgumentsAsync(
+        CliCommand command, int before, Func<ArgumentKind, Task<IReadOnlyList<string>>> names) =>
+        command.Completes switch
     {
         null => command.Choices,
         _ when command.Usage.Max == 1 && before > 0 && command.Options.Count == 0 => [],

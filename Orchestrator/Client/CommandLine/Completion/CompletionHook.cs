@@ -9,6 +9,9 @@ internal static class CompletionHook
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>Includes the login.</summary>
+    private static readonly TimeSpan SshTimeout = TimeSpan.FromSeconds(4);
+
     public static CliCommand Build() => new(CompletionScripts.Hook, "Print completion candidates.", RunAsync)
     {
         Usage = ArgumentSyntax.AtLeast(0, "-- [WORD...]"), // the separator is not an argument
@@ -18,7 +21,7 @@ internal static class CompletionHook
     {
         try
         {
-            var completer = new Completer(Catalog.Root, kind => NamesAsync(cli, kind, ct))
+            var completer = new Completer(Catalog.Root, (typed, kind) => NamesAsync(cli, typed, kind, ct))
             {
                 HostCommands = cli.Context.HostCommands,
             };
@@ -31,24 +34,34 @@ internal static class CompletionHook
         }
     }
 
-    private static async Task<IReadOnlyList<string>> NamesAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
+    private static async Task<IReadOnlyList<string>> NamesAsync(
+        Invocation cli, GlobalOptions typed, ArgumentKind kind, CancellationToken ct)
     {
-        var typed = GlobalOptions.Read(cli.Arguments); // the global flags in the line that is being completed
-        foreach (var (word, next) in typed.Args.Zip(typed.Args.Skip(1))) // some may also follow the command
+        // A prompt or a warning would appear in the middle of the command line.
+        var silent = cli.Context with
         {
-            var parts = word.Split('=', 2);
-            if (GlobalOptions.MayFollowCommand(parts[0]))
-                typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
-        }
+            Error = TextWriter.Null,
+            ReadSecret = _ => null,
+            StartSsh = arguments => cli.Context.StartSsh([SshAddress.NoPrompts, .. arguments]),
+        };
         var address = new AddressSelection(cli.Globals with
         {
             Host = typed.Host ?? cli.Globals.Host, Namespace = typed.Namespace ?? cli.Globals.Namespace,
             Context = typed.Context ?? cli.Globals.Context,
-        }, cli.Context) { RenewsLogin = false }.Select();
+        }, silent) { UpdatesContext = false }.Select();
         using var transport = address.Transport;
-        if (address.Ssh is not null) // ssh might ask for a password in the middle of the command line
+        var timeout = address.Ssh is null ? RequestTimeout : SshTimeout;
+        using var api = new ApiClient(address, cli.Context.Clock) { Timeout = timeout };
+        // The request's timeout does not cover the search for a healthy manager.
+        using var limit = new CancellationTokenSource(SshTimeout, cli.Context.Clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            return [.. await kind.ListNamesAsync(api, linked.Token)];
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
             return [];
-        using var api = new ApiClient(address, cli.Context.Clock) { Timeout = RequestTimeout };
-        return [.. await kind.ListNamesAsync(api, ct)];
+        }
     }
 }
