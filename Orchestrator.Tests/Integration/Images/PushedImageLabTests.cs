@@ -212,11 +212,11 @@ public sealed class PushedImageLabTests
 
         var first = await DeployAsync("good");
         Assert.That(Lines(first).Where(line => line.Contains("building with")), Has.Exactly(1).Items);
-        Assert.That(first, Does.Match("host3: sent . of 3 layers of swarmnet-ns_default_shop_web").And.Contain("host3: sent 0 of 3 layers of swarmnet-ns_default_shop_worker"));
+        Assert.That(first, Does.Match(@"Pushed shop_web:latest, shop_worker:latest to 3 nodes \([1-9]"));
         Assert.That(Lines(await DeployAsync("good")), Has.None.Contain("sent").And.Some.EqualTo("The stack is up to date."));
 
         await RunAsync("image", "untag", "shop_web");
-        Assert.That(await DeployAsync("good"), Does.Contain("layers of swarmnet-ns_default_shop_web").And.Not.Contain("layers of swarmnet-ns_default_shop_worker"));
+        Assert.That(await DeployAsync("good"), Does.Contain("Pushed shop_web:latest to 3 nodes"));
         Assert.That(await DeployAsync("bad", exitCode: 1), Does.Contain("grep good").And.Contain("building service web, worker failed"));
         Assert.That(await TagsAsync(builder), Has.None.StartWith("swarmnet-build"));
         await RemoveServicesAsync();
@@ -226,7 +226,8 @@ public sealed class PushedImageLabTests
         {
             await File.WriteAllTextAsync($"{folder}/version", version);
             var result = await Programs.RunAsync(
-                "/usr/bin/env", [.. environment, $"DOCKER_HOST=unix://{_cluster.Lab.Socket(builder)}", _cluster.Manager.Program,
+                "/usr/bin/env", [.. environment, $"BUILDKIT_PROGRESS={(exitCode == 0 ? "plain" : "auto")}",
+                $"DOCKER_HOST=unix://{_cluster.Lab.Socket(builder)}", _cluster.Manager.Program,
                 "--host", $"unix://{_cluster.Manager.Socket}", "stack", "deploy", "-d", "--build", "-c", $"{folder}/compose.yml", "shop"]);
             Assert.That(result.ExitCode, Is.EqualTo(exitCode), result.Errors);
             return result.Errors;

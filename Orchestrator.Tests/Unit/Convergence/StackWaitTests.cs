@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Convergence;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Stacks;
 
@@ -32,7 +34,40 @@ public sealed class StackWaitTests
         Deployed().On("GET /tasks", $"[{Task("web")}]").On("GET /tasks", $"[{Task("web")}]").On("GET /tasks", $"[{Task("web")},{Task("db")}]");
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((0, "")), outcome.Error);
-        Assert.That(outcome.Error, Does.Contain("shop_db: 0 out of 1 tasks\n").And.EndWith("overall progress: 2 out of 2 services\n"));
+        Assert.That(outcome.Error, Is.EqualTo("The stack is up to date.\nWaiting for shop_db: 0 out of 1 tasks\noverall progress: 2 out of 2 services\n"));
+    }
+
+    [Test]
+    public void A_log_gets_a_summary_at_doubling_intervals()
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        var printer = new ProgressPrinter(output, LineStyle.Plain, redraw: false);
+        for (var second = 0; second < 300; second++)
+            printer.Show([new(new("web", ServiceKind.Replicated, 300), new([], second, 300), new(RolloutPhase.Waiting))], TimeSpan.FromSeconds(second));
+        Assert.That(output.ToString(), Is.EqualTo(string.Concat(((int[])[0, 30, 60, 120, 240]).Select(done => $"Waiting for web: {done} out of 300 tasks\n"))));
+    }
+
+    [Test]
+    public void A_log_gets_the_reason_of_a_wait_once()
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        var printer = new ProgressPrinter(output, LineStyle.Plain, redraw: false);
+        foreach (var state in (string[])["assigned", "preparing", "ready"])
+            printer.Show(
+                [new(new("web", ServiceKind.Replicated, 1), new([new("1/1", state, "waiting for db")], 0, 1), new(RolloutPhase.Waiting))], TimeSpan.Zero);
+        Assert.That(output.ToString(), Is.EqualTo("Waiting for web: 0 out of 1 tasks\nweb 1/1: waiting for db\n"));
+    }
+
+    [TestCase(Ready, "", 0, "succeeded")]
+    [TestCase(Ready, " -d", 0, "unfinished")]
+    [TestCase(Pending, " --timeout 0s", 6, "unfinished")]
+    [TestCase(""","Rollout":{"State":"failed","Code":"paused","Message":"the update is paused"}""", "", 6, "failed")]
+    public async Task Json_has_the_outcome_that_was_observed(string db, string flags, int exitCode, string expected)
+    {
+        Deployed(db: db).On("GET /tasks", $"[{Task("web")},{Task("db")}]");
+        var outcome = await folder.RunAsync($"deploy --format json{flags} shop");
+        var json = JsonNode.Parse(outcome.Out)!;
+        Assert.That((outcome.ExitCode, (string?)json["Outcome"], json["Error"] is null), Is.EqualTo((exitCode, expected, exitCode == 0)), outcome.Error);
     }
 
     [Test]

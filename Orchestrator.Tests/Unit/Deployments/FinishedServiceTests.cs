@@ -27,6 +27,17 @@ public sealed class FinishedServiceTests
     }
 
     [Test]
+    public async Task Its_next_run_is_a_difference_only_after_a_failure([Values] bool hasFailed)
+    {
+        if (hasFailed)
+            _rig.Failing.Add("1");
+        var keys = hasFailed ? "restart: 'no'" : "";
+        await DeployAsync(1, keys);
+        var diff = await _rig.RunAsync("stack diff --resolve-image never shop", ComposeOf(1, keys));
+        Assert.That(diff.ExitCode, Is.EqualTo(hasFailed ? 7 : 0), diff.Out + diff.Error);
+    }
+
+    [Test]
     public async Task A_server_is_neither_awaited_nor_restarted_and_is_rolled_back()
     {
         _rig.Slow.UnionWith(["1", "2"]);
@@ -194,6 +205,8 @@ public sealed class FinishedServiceTests
         Assert.That(output.Contains("shop_migrate is not started again", StringComparison.Ordinal), Is.EqualTo(!isServer), output);
     }
 
-    private Task<string> DeployAsync(int version, string keys = "") =>
-        _rig.DeployAsync($"x-swarmnet-semantics: compose\nservices: {{migrate: {{image: 'app:{version}', {keys} }} }}");
+    private Task<string> DeployAsync(int version, string keys = "") => _rig.DeployAsync(ComposeOf(version, keys));
+
+    private static string ComposeOf(int version, string keys) =>
+        $"x-swarmnet-semantics: compose\nservices: {{migrate: {{image: 'app:{version}', {keys} }} }}";
 }

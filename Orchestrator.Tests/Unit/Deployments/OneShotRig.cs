@@ -1,9 +1,12 @@
+using Orchestrator.Client.Transport;
 using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Access;
 using Orchestrator.Tests.Unit.Backups;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -66,6 +69,15 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
         return outcome.Out + outcome.Error;
     }
 
+    /// <summary>Later commands run as a viewer with one further permission.</summary>
+    public async Task SignInAsync(string rule)
+    {
+        await commands.Host.CreateRoleAsync("narrow", rule);
+        var user = await commands.Host.CreateUserAsync("ann", "viewer", "narrow");
+        var address = ApiAddress.Parse(commands.Host.TcpAddress()) with { Decorate = inner => new TokenHandler(inner, user.Token) };
+        (commands.NamesHost, commands.ChangeClient) = (false, context => context with { FixedAddress = address });
+    }
+
     public Task<string> DeployAsync(string file) => SucceedAsync("stack deploy -d --prune --resolve-image never shop", file);
 
     /// <summary>As version 0.5 did: the migration keeps its newer spec.</summary>
@@ -118,4 +130,13 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
 
     /// <summary>The last digit of the image's tag or digest.</summary>
     private string VersionOf(ServiceTask task) => State.SpecOf(task).Template.Container.Image[^1..];
+
+    private sealed class TokenHandler(HttpMessageHandler inner, string token) : DelegatingHandler(inner)
+    {
+        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.Add(ApiAuthenticator.TokenHeader, token);
+            return base.Send(request, cancellationToken);
+        }
+    }
 }

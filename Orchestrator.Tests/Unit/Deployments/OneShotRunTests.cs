@@ -52,6 +52,33 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_run_in_every_release_is_no_difference_unless_one_is_due(
+        [Values("completed", "failed", "missing", "restored", "changed")] string state, [Values] bool mayOnlyPlan)
+    {
+        const string onlyDatabase = "volumes: {data: {} }\nservices: {db: {image: db, volumes: ['data:/data']} }";
+        await _rig.DeployAsync(state == "missing" ? onlyDatabase : Shop());
+        _rig.Backups.SetPolicy("shop_data");
+        _rig.Backups.BackUp("shop_data");
+        if (state == "failed")
+            _rig.Failing.Add("1");
+        if (state != "missing")
+            await _rig.DeployAsync(Shop());
+        if (state == "restored")
+            _rig.Backups.Restore("shop_data");
+        _rig.Run();
+        if (mayOnlyPlan)
+            await _rig.SignInAsync("plan:service");
+
+        var diff = await _rig.RunAsync(Diff, Shop(state == "changed" ? "new" : "old"));
+        Assert.That(diff.ExitCode, Is.EqualTo(state == "completed" ? ExitCode.Ok : ExitCode.Changes), diff.Out + diff.Error);
+        Assert.That(diff.Out == "Nothing would change.\n", Is.EqualTo(state == "completed"));
+        if (!mayOnlyPlan || state == "completed") // a refused write leaves only the comparison of the specs
+            Assert.That(diff.Out + diff.Error, Does.Contain("shop_migrate would run"));
+
+        string Shop(string variable = "old") => File(1, variable, "swarmnet.run: every-release");
+    }
+
+    [Test]
     public async Task Identical_deployments_share_a_run_that_is_under_way()
     {
         _rig.Slow.Add("1");

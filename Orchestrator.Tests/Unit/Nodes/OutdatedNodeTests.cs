@@ -114,7 +114,7 @@ internal sealed class OutdatedNodeTests
         Assert.That(ProgressLines.Render(service, progress, waiting, LineStyle.Plain), Has.Some.Contain(shown));
         Assert.That(ProgressLines.Render(service, progress, waiting, LineStyle.Plain), Has.None.Contain(hidden));
         Assert.That(
-            StackLines.Render([new(service, progress, waiting)], LineStyle.Plain)[0].Contains(service.UpdateMessage, StringComparison.Ordinal),
+            StackLines.Render([new(service, progress, waiting)], LineStyle.Plain).Any(line => line.Contains(service.UpdateMessage, StringComparison.Ordinal)),
             Is.EqualTo(desired == "running"));
     }
 

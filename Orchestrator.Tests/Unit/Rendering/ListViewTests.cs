@@ -21,6 +21,17 @@ public sealed class ListViewTests
     public void Rows_are_printed_in_the_format_that_was_asked_for(string? format, string expected) =>
         Assert.That(Print(Rows, format), Is.EqualTo(expected));
 
+    [TestCase(null, "NAME\na\ncafé\n")]
+    [TestCase("{{.Bytes}}", "<no value>\n23456789012\n")]
+    [TestCase("table {{.Bytes}}", "BYTES\n<no value>\n23456789012\n")]
+    [TestCase("json", "{\"Name\":\"a\",\"Bytes\":null}\n{\"Name\":\"café\",\"Bytes\":23456789012}\n")]
+    public void An_exact_value_is_a_number_or_null_and_no_default_column(string? format, string expected)
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        new ListView<Row>([new("Name", "NAME", row => row.Name), new("Bytes", row => row.Id == "1" ? null : 23456789012)]).Write(output, Rows, format);
+        Assert.That(output.ToString(), Is.EqualTo(expected));
+    }
+
     [TestCase("{{.Nmae}}")]
     [TestCase("table {{.Nmae}}")]
     public void A_misspelt_field_is_an_error_even_without_rows(string format)

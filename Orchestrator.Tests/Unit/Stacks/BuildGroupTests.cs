@@ -59,13 +59,25 @@ public sealed class BuildGroupTests
     public void A_log_is_held_back_and_takes_the_digest_only_from_the_builder()
     {
         using var output = new StringWriter();
-        var log = new BuildLog(output, "web | ");
+        var log = new BuildLog(new(new() { Out = TextWriter.Null, Error = output }, isQuiet: false), "web | ");
         log.Add($"#7 exporting config sha256:{new string('a', 64)} 0.0s done");
         log.Add($"#8 0.120 #7 exporting config sha256:{new string('b', 64)} done");
         Assert.That((output.ToString(), log.ConfigDigest), Is.EqualTo(("", new string('a', 64))));
         log.Show();
         log.Add("last");
         Assert.That(output.ToString(), Does.StartWith("web | #7 ").And.EndWith("done\nweb | last\n"));
+    }
+
+    [Test]
+    public void A_terminal_shows_the_newest_line_until_it_is_erased()
+    {
+        using var output = new StringWriter();
+        var console = new BuildConsole(new() { Out = TextWriter.Null, Error = output, ErrorIsTerminal = true }, isQuiet: false);
+        var log = new BuildLog(console, "");
+        log.Add("one");
+        log.Add("t\rwo");
+        console.EraseStatus();
+        Assert.That(output.ToString(), Is.EqualTo("\e[2Kone\n\e[1A\e[2Ktwo\n\e[1A\e[0J"));
     }
 
     private static PlannedBuild Build(string image, params string[] options) => new(image, [$"--tag={image}", .. options, "--", "/app"]);

@@ -76,7 +76,7 @@ public sealed class StackListingTests
             .On("GET /networks", """[{"Id":"n1","Name":"a"},{"Id":"n2","Name":"b"}]""")
             .On("DELETE /networks/n1", """{"message":"network a is in use by service web (x)","code":"in_use"}""", 400).On("DELETE /networks/n2", "", 204);
         var outcome = await CliRun.RunAsync(daemon, "stack", "rm", "st");
-        Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((4, "Removing network a\nRemoving network b\n")));
+        Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((4, "Removing network b\n")));
         Assert.That(outcome.Error, Is.EqualTo("Error: failed to remove some resources from stack: st\n  network a is in use by service web (x)\n"));
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands;
@@ -41,13 +42,13 @@ internal static class NamespacedLists
     {
         const string field = "Namespace";
         var columns = lists[0].Cells!.Columns.Where(column => column.Field != field);
-        new ListView<string[]>(
-                [new(field, "NAMESPACE", row => row[^1]), .. columns],
+        foreach (var list in lists)
+            foreach (var row in list.Cells!.Rows)
+                row[field] = list.Namespace;
+        new ListView<JsonObject>(
+                [new(field, "NAMESPACE", row => (string)row[field]!), .. columns],
                 [.. lists.SelectMany(list => list.Cells!.Shown).Prepend(field).Distinct()])
-            .Write(
-                cli.Out,
-                [.. lists.SelectMany(list => list.Cells!.Rows, (list, row) => row.Append(list.Namespace).ToArray())],
-                cli.Text("--format"));
+            .Write(cli.Out, [.. lists.SelectMany(list => list.Cells!.Rows)], cli.Text("--format"));
     }
 
     private sealed record Result(string Namespace, ListCells? Cells, IEnumerable<string> Lines);

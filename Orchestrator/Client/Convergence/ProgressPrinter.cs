@@ -5,7 +5,10 @@ namespace Orchestrator.Client.Convergence;
 /// <summary>Prints progress. It is redrawn in place on a terminal; elsewhere only changed lines are printed.</summary>
 internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool redraw)
 {
+    private static readonly TimeSpan FirstSummaryInterval = TimeSpan.FromSeconds(30);
+
     private IReadOnlyList<string> _last = [];
+    private TimeSpan _nextSummaryAt;
 
     public static ProgressPrinter For(CliContext context)
     {
@@ -22,7 +25,17 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
     public void Show(ServiceSnapshot service, ServiceProgress progress, RolloutState rollout) =>
         Show(ProgressLines.Render(service, progress, rollout, style));
 
-    public void Show(IReadOnlyList<ObservedService> stack) => Show(StackLines.Render(stack, style));
+    /// <summary>A log gets a summary at doubling intervals, so that its length hardly depends on the number of tasks,
+    /// or on the duration.</summary>
+    public void Show(IReadOnlyList<ObservedService> stack, TimeSpan elapsed)
+    {
+        if (!redraw && elapsed >= _nextSummaryAt && StackLines.Summary(stack) is { } summary)
+        {
+            output.WriteLine(summary);
+            _nextSummaryAt = elapsed + (elapsed > FirstSummaryInterval ? elapsed : FirstSummaryInterval);
+        }
+        Show(StackLines.Render(stack, style));
+    }
 
     public void Show(IReadOnlyList<string> lines)
     {

@@ -15,25 +15,52 @@ internal sealed record ObservedService(ServiceSnapshot State, ServiceProgress Pr
 internal static class StackLines
 {
     private const int MaxTaskErrors = 3;
+    private const int MaxInSummary = 3;
 
+    /// <summary>A terminal shows each unfinished service. A log shows only those that need attention, and the total at
+    /// the end.</summary>
     public static IReadOnlyList<string> Render(IReadOnlyList<ObservedService> stack, LineStyle style)
     {
-        // If not all services fit, the converged ones are only counted.
-        var maxLines = style.Bars ? style.MaxSlots : int.MaxValue;
-        var shown = stack.Count > maxLines ? stack.Where(service => !service.IsConverged) : stack;
         var done = stack.Count(service => service.IsConverged);
-        return
-        [
-            .. shown.SelectMany(service => LinesOf(service, style)).Take(maxLines)
-                .Append($"overall progress: {done} out of {stack.Count} services")
-                .Select(line => ProgressLines.Truncate(line, style)),
-        ];
+        var lines = stack.SelectMany(service => LinesOf(service, style))
+            .Take(style.Bars ? style.MaxSlots : int.MaxValue);
+        if (style.Bars || done == stack.Count)
+            lines = lines.Append($"overall progress: {done} out of {stack.Count} services");
+        return [.. lines.Select(line => ProgressLines.Truncate(line, style))];
+    }
+
+    /// <returns>one line; null if nothing is awaited</returns>
+    public static string? Summary(IReadOnlyList<ObservedService> stack)
+    {
+        var awaited = stack.Where(service => !service.IsConverged && !service.HasFailed)
+            .OrderBy(service => service.State.WaitsForJob).ToList(); // the cause of a wait comes first
+        var more = awaited.Count > MaxInSummary ? $"; and {awaited.Count - MaxInSummary} more" : "";
+        return awaited.Count == 0
+            ? null
+            : $"Waiting for {string.Join("; ", awaited.Take(MaxInSummary).Select(LineOf))}{more}";
     }
 
     private static IEnumerable<string> LinesOf(ObservedService service, LineStyle style)
     {
+        // A log gets a line again whenever it changes, so its lines omit the parts that change with normal progress.
+        var snapshot = service.State;
+        if (!style.Bars && snapshot.UpdateState == "rollback_started")
+            yield return $"{snapshot.Name}: rolling back: {snapshot.UpdateMessage}";
+        else if (NeedsAttention(snapshot) || (style.Bars && !service.IsConverged))
+            yield return LineOf(service);
+        foreach (var slot in service.Progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))
+            yield return !style.Bars && slot.State is "assigned" or "accepted" or "preparing" or "ready"
+                ? $"{snapshot.Name} {slot.Label}: {slot.Reason}"
+                : $"{snapshot.Name} {ProgressLines.Line(slot, 0, style)}";
+    }
+
+    private static bool NeedsAttention(ServiceSnapshot service) =>
+        service.FirstRunAt is not null || service.IsUnverified || service.IsAnalyzed || service.KeepsOldTask;
+
+    private static string LineOf(ObservedService service)
+    {
         var (snapshot, progress, rollout) = service;
-        yield return snapshot.FirstRunAt is not null // a cron job that has not run yet
+        return snapshot.FirstRunAt is not null // a cron job that has not run yet
             ? $"{snapshot.Name}: {rollout.Message}"
             : $"{snapshot.Name}: {progress.Done} out of {progress.Total} tasks" + (rollout.Kind switch
             {
@@ -46,7 +73,5 @@ internal static class StackLines
                 _ when snapshot.KeepsOldTask => $", {snapshot.UpdateMessage}",
                 _ => "",
             });
-        foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))
-            yield return $"{snapshot.Name} {ProgressLines.Line(slot, 0, style)}";
     }
 }

@@ -7,6 +7,8 @@ namespace Orchestrator.Client.Convergence;
 /// <summary>Watches a stack until it converges or fails, the timeout expires, or the user interrupts.</summary>
 internal sealed class StackWatcher(Invocation cli, string stack)
 {
+    public const string Unfinished = "unfinished";
+
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     private IReadOnlyList<ObservedService> _last = [];
@@ -15,8 +17,9 @@ internal sealed class StackWatcher(Invocation cli, string stack)
     /// <summary>The revision whose outcome the leader reports; null to await the verdict on each service.</summary>
     public ulong? Revision { get; init; }
 
-    /// <summary>The wait has ended because the deployment is paused until its canaries are promoted.</summary>
-    public bool AwaitsPromotion => _leaderStatus?.State == DeploymentStatusDto.Paused;
+    /// <summary>The <see cref="DeploymentStatusDto.State"/> that has ended the wait, or <see cref="Unfinished"/>.
+    /// </summary>
+    public string Outcome { get; private set; } = Unfinished;
 
     /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
     public bool IsDeployment { get; init; }
@@ -34,6 +37,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         var readers = services.ToImmutableSortedDictionary(
             name => name, name => new RolloutReader(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
         var observer = new ServiceObserver(cli) { Hint = Hint };
+        var start = cli.Context.Clock.GetTimestamp();
         var failures = new FailureReporter(cli, printer);
         var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
         {
@@ -42,7 +46,10 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         try
         {
             if (await poller.WithinAsync(timeout, PollAsync, ct))
+            {
+                Outcome = _leaderStatus?.State ?? DeploymentStatusDto.Succeeded;
                 return ExitCode.Ok;
+            }
             return OnlyMonitorPeriodRemains
                 ? ConvergenceWatcher.EndDuringMonitorPeriod(cli, "stack", stack)
                 : throw TimedOut(timeout ?? TimeSpan.Zero, failures);
@@ -68,16 +75,16 @@ internal sealed class StackWatcher(Invocation cli, string stack)
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             var removedName = readers.Keys.FirstOrDefault(name => !observed.ContainsKey(name));
             if (_leaderStatus?.State == DeploymentStatusDto.Superseded)
-                throw Superseded(removedName);
+                throw EndAs(DeploymentStatusDto.Superseded, Superseded(removedName));
             if (_leaderStatus is null && removedName is not null)
-                throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
+                throw Removed($"service {removedName}");
             _last = [.. readers.Where(pair => observed.ContainsKey(pair.Key))
                 .Select(pair => Evaluate(observed[pair.Key], pair.Value))];
             await failures.ReportAsync(_last, token);
             var shown = _last.Select(failures.WithoutReported).ToList();
-            printer?.Show(shown);
+            printer?.Show(shown, cli.Context.Clock.GetElapsedTime(start));
             if (_leaderStatus is null ? _last.Any(service => service.HasFailed) : HasLeaderFailed)
-                throw Failed(shown, failures);
+                throw EndAs(DeploymentStatusDto.Failed, Failed(shown, failures));
             cli.Warn(_leaderStatus?.Warnings);
             return _leaderStatus is null
                 ? _last.All(service => service.IsConverged)
@@ -93,7 +100,16 @@ internal sealed class StackWatcher(Invocation cli, string stack)
 
     private async Task<DeploymentStatusDto> ReadStatusAsync(ulong number, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => cli.Api.GetDeploymentAsync(stack, number, ct), e => e.Status == 404)
-        ?? throw new CliException(ExitCode.NotFound, $"stack {stack} was removed during the deployment");
+        ?? throw Removed($"stack {stack}");
+
+    private CliException EndAs(string outcome, CliException error)
+    {
+        Outcome = outcome;
+        return error;
+    }
+
+    private CliException Removed(string subject) =>
+        EndAs(DeploymentStatusDto.Superseded, new(ExitCode.NotFound, $"{subject} was removed during the deployment"));
 
     private CliException Superseded(string? removed) => new(
         removed is null ? ExitCode.NotConverged : ExitCode.NotFound,

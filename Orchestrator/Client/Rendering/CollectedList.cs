@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
@@ -11,4 +12,4 @@ internal sealed class CollectedList() : StringWriter(CultureInfo.InvariantCultur
 
 /// <param name="Shown">the fields of the default table</param>
 internal sealed record ListCells(
-    IReadOnlyList<Column<string[]>> Columns, IReadOnlyList<string> Shown, IReadOnlyList<string[]> Rows);
+    IReadOnlyList<Column<JsonObject>> Columns, IReadOnlyList<string> Shown, IReadOnlyList<JsonObject> Rows);

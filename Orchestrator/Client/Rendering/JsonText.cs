@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -16,6 +17,10 @@ public static class JsonText
 
     /// <typeparam name="T">a type that <see cref="WireJson"/> lists</typeparam>
     public static JsonNode? NodeOf<T>(T dto) => JsonSerializer.SerializeToNode(dto, typeof(T), WireJson.Default);
+
+    /// <summary>RFC 3339 in UTC, with a fixed length, so that times sort as text. Null for an unset time.</summary>
+    public static JsonNode? Time(DateTimeOffset? time) =>
+        time is { Year: > 1 } known ? known.UtcDateTime.ToString("O", CultureInfo.InvariantCulture) : null;
 
     private static string Write(JsonNode? node, JsonWriterOptions options)
     {

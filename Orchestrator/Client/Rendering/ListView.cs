@@ -30,9 +30,12 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
     }
 
     private ListCells CellsOf(IReadOnlyList<T> rows) => new(
-        [.. columns.Select((column, i) => new Column<string[]>(column.Field, column.Header, cells => cells[i]))],
+        [
+            .. columns.Select(column =>
+                new Column<JsonObject>(column.Field, row => row[column.Field]?.DeepClone()) { Header = column.Header }),
+        ],
         _shown,
-        [.. rows.Select(row => columns.Select(column => column.Value(row)).ToArray())]);
+        [.. rows.Select(row => ToJson(column => column.JsonOf(row)))]);
 
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows)
     {
@@ -48,7 +51,7 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
         var render = FormatOption.Parse(format, _schema);
         var table = new TextTable(render(ToJson(column => column.Header)).Split('\t'));
         foreach (var row in rows)
-            table.Add(render(ToJson(column => column.Value(row))).Split('\t'));
+            table.Add(render(ToJson(column => column.JsonOf(row))).Split('\t'));
         table.WriteListTo(output);
     }
 
@@ -59,10 +62,10 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
         if (rows.Count == 0)
             render(ToJson(_ => ""));
         foreach (var row in rows)
-            output.WriteLine(render(ToJson(column => column.Value(row))));
+            output.WriteLine(render(ToJson(column => column.JsonOf(row))));
     }
 
-    private JsonObject ToJson(Func<Column<T>, string> valueOf)
+    private JsonObject ToJson(Func<Column<T>, JsonNode?> valueOf)
     {
         var json = new JsonObject();
         foreach (var column in columns)

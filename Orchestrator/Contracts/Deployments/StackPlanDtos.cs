@@ -34,6 +34,11 @@ public sealed record NamespacePlanDto
 
     public bool HasChanges() => OneShots.Any(verdict => verdict.Action == OneShotVerdictDto.Run)
         || Changes.Any(change => change.IsChange());
+
+    /// <summary>Whether the cluster differs from the document. A run that every deployment repeats is no difference.
+    /// </summary>
+    public bool Differs() => OneShots.Any(verdict => verdict is { Action: OneShotVerdictDto.Run, Routine: false })
+        || Changes.Any(change => change.IsChange());
 }
 
 /// <summary>What a client must know to decide which project paths it uploads.</summary>

@@ -50,6 +50,9 @@ public sealed record OneShotVerdictDto
     public string Action { get; set; } = "";
 
     public string Reason { get; set; } = "";
+
+    /// <summary>Every deployment repeats it, and its last run has completed with the same inputs.</summary>
+    public bool Routine { get; set; }
 }
 
 /// <summary>A project path that a one-shot mounts from its node, as the client has found it.</summary>

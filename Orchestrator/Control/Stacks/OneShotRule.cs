@@ -19,6 +19,10 @@ public sealed record OneShotVerdict(Service Service, OneShotAction Action, strin
 
     /// <summary>For a rollback, whose services otherwise wait for no dependency.</summary>
     public bool HoldsDependents { get; init; }
+
+    /// <summary>Each deployment repeats the one-shot, and no run is due: the last one has completed with the same
+    /// inputs, and the data still has its effects.</summary>
+    public bool IsRoutine { get; init; }
 }
 
 /// <summary>Decides whether a release runs a one-shot. This is the only place that does, for deployments, rollbacks,
@@ -68,7 +72,9 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         var isDue = release.Kind == ReleaseKind.Deployment ? FinishedServices.HasEnded(before, _old) : _old.IsHeld;
         if (!isDue)
             return null;
-        return verdict.Action == OneShotAction.Run && SetupSteps.MayBe(oneShot) ? verdict : Run(HasEnded);
+        return verdict.Action == OneShotAction.Run && SetupSteps.MayBe(oneShot)
+            ? verdict
+            : Run(HasEnded) with { IsRoutine = verdict.IsRoutine };
 
         bool HasCompletedLast(Func<OneShotRun, bool> isOfVersion) =>
             Started.LastOrDefault(isOfVersion) is { Outcome: JobOutcome.Complete };
@@ -96,15 +102,20 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
             return Continue();
         if (LastRun is not { } last)
             return Run("it has not run yet");
-        var reason = _inputs.ChangeSince(last)
+        var due = _inputs.ChangeSince(last)
             ?? (last.Outcome is JobOutcome.Failed or JobOutcome.Stopped ? "its last run did not complete" : null)
-            ?? new OneShotData(after, oneShot).LossSince(last)
+            ?? new OneShotData(after, oneShot).LossSince(last);
+        var reason = due
             ?? request
             ?? (IsForced() ? "a new run was requested" : null)
             ?? (last.Outcome == JobOutcome.Active ? "its last run may not complete" : null);
         var notCompared = _inputs.Mounted.Where(files => files.Problem.Length > 0)
             .Select(files => $". {files.Name} is not compared, because {files.Problem}");
-        return reason is null ? Skip(Unchanged + string.Concat(notCompared)) : Run(reason);
+        if (reason is null)
+            return Skip(Unchanged + string.Concat(notCompared));
+        var isRoutine = due is null && last.Outcome == JobOutcome.Complete
+            && ServiceOptions.Run.Of(oneShot.Spec) is RunPolicy.EveryRelease or RunPolicy.IfFinished;
+        return Run(reason) with { IsRoutine = isRoutine };
     }
 
     /// <summary>The older image runs only on data that has lost the effects of that image's own run, and of all later

@@ -13,6 +13,7 @@ internal static class IdentityCommands
                 new("Roles", "ROLES", identity => string.Join(", ", identity.Roles)),
                 new("ExpiresAt", "EXPIRES", identity =>
                     identity.ExpiresAt is { } end ? $"{end:yyyy-MM-dd HH:mm} UTC" : "never"),
+                new("ExpiryTime", identity => JsonText.Time(identity.ExpiresAt)),
             ])
             .Write(cli.Out, [await cli.Api.GetIdentityAsync(null, null, null, ct)], cli.Text("--format"));
     })

@@ -58,6 +58,14 @@ internal static class NamespaceCommands
                     Usage("Memory", quota => quota.MemoryBytes, bytes => $"{bytes / 1048576.0:0.#}MiB"),
                     Usage("Tasks", quota => quota.Tasks, count => $"{count}"),
                     Usage("Ports", quota => quota.Ports, count => $"{count}"),
+                    new("CPUUsedCores", ns => (ns.Used?.NanoCpus ?? 0) / 1e9),
+                    new("CPUQuotaCores", ns => ns.Quota.NanoCpus / 1e9),
+                    new("MemoryUsedBytes", ns => ns.Used?.MemoryBytes ?? 0),
+                    new("MemoryQuotaBytes", ns => ns.Quota.MemoryBytes),
+                    new("TasksUsed", ns => ns.Used?.Tasks ?? 0),
+                    new("TasksQuota", ns => ns.Quota.Tasks),
+                    new("PortsUsed", ns => ns.Used?.Ports ?? 0),
+                    new("PortsQuota", ns => ns.Quota.Ports),
                 ])
                 .Write(cli, await cli.Api.ListNamespacesAsync(ct), ns => ns.Name);
         })

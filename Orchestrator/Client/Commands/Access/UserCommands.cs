@@ -14,6 +14,7 @@ internal static class UserCommands
                 new("Credentials", "CREDENTIALS",
                     user => Numbers.Text(user.Credentials.Count(item => item.ExpiresAt > cli.Now))),
                 new("CreatedAt", "CREATED", user => Ages.Ago(user.CreatedAt, cli.Now)),
+                new("CreatedTime", user => JsonText.Time(user.CreatedAt)),
             ]).Write(cli, users, user => user.Name);
     })
     {

@@ -65,6 +65,8 @@ internal static class SnapshotCommands
             new("Cluster", "CLUSTER", row => row.Snapshot.OtherCluster ?? "this"),
             new("Volume", "VOLUME", row => row.Volume, IsShown: rows.Exists(row => row.Volume != volume)),
             new("Note", "NOTE", row => NoteOf(row.Snapshot)),
+            new("CreatedTime", row => JsonText.Time(row.Snapshot.Time)),
+            new("SizeBytes", row => row.Snapshot.Bytes > 0 ? row.Snapshot.Bytes : null),
         ];
         new ListView<SnapshotRow>(columns).Write(cli, rows, row => BackupReport.ShortId(row.Snapshot.Id));
     }

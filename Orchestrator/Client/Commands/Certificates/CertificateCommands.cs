@@ -58,6 +58,8 @@ internal static class CertificateCommands
                 new("NextAttempt", "NEXT RENEWAL",
                     cert => cert.NextAttempt <= cli.Now ? "now" : Relative(cert.NextAttempt, cli.Now)),
                 new("Error", "ERROR", cert => TextFormat.Truncate(cert.Error ?? "", errorLength)),
+                new("ExpiryTime", cert => JsonText.Time(cert.NotAfter)),
+                new("NextAttemptTime", cert => JsonText.Time(cert.NextAttempt)),
             ])
             .Write(cli, await cli.Api.ListCertificatesAsync(ct), cert => cert.Host);
     }

@@ -112,6 +112,8 @@ internal static class ImageCommands
         new("InUse", "IN USE", image => image.InUse ? "yes" : "no"),
         new("Reference", "REFERENCE", image => $"{image.Name}@{image.Digest}", IsShown: false),
         new("Hostnames", "HOSTNAMES", image => string.Join(',', image.Nodes), IsShown: false),
+        new("PushedTime", image => JsonText.Time(image.TaggedAt)),
+        new("SizeBytes", image => image.Size),
     ];
 
     private static async Task UntagAsync(Invocation cli, string image, CancellationToken ct)

@@ -30,6 +30,12 @@ internal sealed class ImagePush(
     /// <inheritdoc cref="ImagePushRequestDto.IsBuild"/>
     public bool IsBuild { get; init; }
 
+    /// <summary>After a run: the IDs of the nodes that have the image.</summary>
+    public IReadOnlyList<string> Receivers { get; private set; } = [];
+
+    /// <summary>After a run: the sum over all nodes.</summary>
+    public long SentBytes { get; private set; }
+
     /// <param name="nodes">empty for all</param>
     /// <returns>the reference that pins the image</returns>
     /// <exception cref="CliException">a node failed, or none could take the image</exception>
@@ -53,7 +59,7 @@ internal sealed class ImagePush(
             });
         _bar?.Show(Array.Empty<string>());
         foreach (var (node, bytes) in results.Zip(sent))
-            if (!WriteProblem(cli, node) && !_isQuiet)
+            if (!WriteProblem(cli, node) && !_isQuiet && !IsBuild) // a stack sums up its pushes
                 cli.Error.WriteLine($"{node.Hostname}: sent {image.Layers.Length - node.PresentLayers} of "
                     + $"{image.Layers.Length} layers of {tag} ({Amounts.OfBytes(bytes)})");
         if (!results.Any(IsUsable))
@@ -63,6 +69,7 @@ internal sealed class ImagePush(
             throw new CliException(
                 ExitCode.Failed, $"pushing {tag} failed on {failed} of {results.Length} nodes", null,
                 "The other nodes have the image, and the tag refers to it. Push again to retry.");
+        (Receivers, SentBytes) = ([.. results.Where(IsUsable).Select(node => node.NodeId)], sent.Sum());
         return _reference;
     }
 
@@ -76,8 +83,9 @@ internal sealed class ImagePush(
     /// <returns>whether the node was skipped or failed</returns>
     public static bool WriteProblem(Invocation cli, NodeImageResultDto node)
     {
-        if (node.Skipped is not null)
-            cli.Error.WriteLine($"{node.Hostname}: skipped: {node.Skipped}");
+        var skipped = $"{node.Hostname}: skipped: {node.Skipped}";
+        if (node.Skipped is not null && cli.ShownWarnings.Add(skipped)) // each image of a stack skips the same nodes
+            cli.Error.WriteLine(skipped);
         if (node.Error is not null)
             cli.Error.WriteLine($"{node.Hostname}: failed: {node.Error}");
         return !IsUsable(node);

@@ -42,5 +42,6 @@ internal static class NetworkListCommand
         new("Labels", "LABELS", network => TextFormat.Labels(network.Labels)),
         new("CreatedAt", "CREATED AT", network =>
             network.Created.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
+        new("CreatedTime", network => JsonText.Time(network.Created)),
     ];
 }

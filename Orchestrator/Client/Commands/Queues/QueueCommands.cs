@@ -24,6 +24,9 @@ internal static class QueueCommands
                     new("Reclaim", "RECLAIM", queue => queue.Settings.Reclaim ?? "", IsShown: false),
                     new("Waiting", "WAITING", queue => queue.WaitingTasks.ToString(CultureInfo.InvariantCulture)),
                     new("OldestWait", "OLDEST WAIT", queue => OldestWait(cli, queue)),
+                    new("SharePercent", queue => 100 * queue.DominantShare),
+                    new("FairSharePercent", queue => 100 * queue.FairShare),
+                    new("OldestWaitTime", queue => JsonText.Time(queue.WaitingSince)),
                 ])
                 .Write(cli, queues, queue => queue.Name);
             if (queues is [{ Enabled: false }, ..] && !cli.Has("--format") && !cli.IsOn("--quiet"))

@@ -31,5 +31,7 @@ internal static class SecretOrConfigListCommand
         new("CreatedAt", "CREATED", file => Ages.Ago(file.CreatedAt, now)),
         new("UpdatedAt", "UPDATED", file => Ages.Ago(file.UpdatedAt, now)),
         new("Labels", "LABELS", file => TextFormat.Labels(file.Spec.Labels), IsShown: false),
+        new("CreatedTime", file => JsonText.Time(file.CreatedAt)),
+        new("UpdatedTime", file => JsonText.Time(file.UpdatedAt)),
     ];
 }

@@ -80,17 +80,17 @@ internal static class SecretOrConfigUpdate
     {
         var name = cli.Arguments[0];
         var before = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
+        var response = cli.IsOn("--dry-run") ? null : await create(name);
         if (before[0].Stack is { } stack)
             cli.Error.WriteLine($"Warning: deployments of stack {stack} keep this content of {name} only until the "
                 + "stack's files change it. Change it there too.");
-        if (cli.IsOn("--dry-run"))
+        if (response is null)
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);
             cli.Out.WriteLine($"Nothing was changed. The update would create version {before[0].Number + 1}."
                 + NamesWithPrefix(" Services that would be updated: ", followers));
             return;
         }
-        var response = await create(name);
         if (response.Id == before[0].Id)
         {
             cli.Out.WriteLine($"{name}: version {before[0].Number} already has this data");

@@ -46,6 +46,10 @@ internal static class ServiceListCommand
             IsShown: services.Exists(service => service.UpdateStatus?.State is "paused" or "rollback_paused")),
         new("CreatedAt", "CREATED AT", service =>
             service.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture), IsShown: false),
+        new("CreatedTime", service => JsonText.Time(service.CreatedAt)),
+        new("RunningTasks", service => service.ServiceStatus?.RunningTasks),
+        new("DesiredTasks", service => service.ServiceStatus?.DesiredTasks),
+        new("CompletedTasks", service => service.ServiceStatus?.CompletedTasks),
     ];
 }
 

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Orchestrator.Client.Transport;
 using Orchestrator.Client.Upgrades;
 
@@ -52,6 +54,9 @@ internal static class DeploymentClient
             };
         }
     }
+
+    public static JsonNode JsonOf(StackPlanDto plan) =>
+        JsonSerializer.SerializeToNode(plan, DeploymentJson.Wire.StackPlanDto)!;
 
     public static Task<ProjectStateDto> GetProjectStateAsync(this ApiClient api, string stack, CancellationToken ct) =>
         RequireRouteAsync(

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Images;
+using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Stacks.Builds;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Images;
@@ -67,12 +68,17 @@ internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposab
     {
         var pushes = _unpushed.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair =>
             new ImagePush(cli, TagOf(pair.Key), _built[pair.Key], pair.Value.ReadAsync) { IsBuild = true }).ToList();
+        var names = string.Join(", ", _unpushed.Keys.Order(StringComparer.Ordinal));
         _unpushed.Clear(); // a deployment that is planned again does not push again
         // Check the other images before pushing the first, so that no tag changes if the manager rejects one.
         foreach (var push in pushes.Skip(1))
             await push.CheckAsync(ct);
         foreach (var push in pushes)
             await push.RunAsync([], ct);
+        if (pushes.Count > 0 && !cli.IsOn("--quiet"))
+            cli.Error.WriteLine($"Pushed {names} to "
+                + $"{DecisionText.Count(pushes.SelectMany(push => push.Receivers).Distinct().Count(), "node")} "
+                + $"({Amounts.OfBytes(pushes.Sum(push => push.SentBytes))} sent)");
         _localBuilds.RemoveTemporaryTags();
     }
 
@@ -87,8 +93,7 @@ internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposab
 
     /// <summary>Queues a push for each image that a node lacks, and exports it if a node needs its data.</summary>
     /// <param name="image">its digest is certain only if the cluster knows it</param>
-    /// <returns>whether a push was queued</returns>
-    private async Task<bool> CollectAsync(
+    private async Task CollectAsync(
         List<string> names, string localTag, BuiltImage? image, List<PushedImageDto> inUse, CancellationToken ct)
     {
         var export = new LocalExport(cli, localTag);
@@ -106,7 +111,6 @@ internal sealed class StackBuild(Invocation cli, bool isDryRun) : IAsyncDisposab
             if (!isCurrent && !isDryRun)
                 _unpushed[name] = export;
         }
-        return names.Exists(_unpushed.ContainsKey);
     }
 
     /// <summary>The nodes that can take the image. The request has no layers, so that no node searches them.</summary>

@@ -36,7 +36,11 @@ internal static class StackDeploy
         "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.",
         (cli, ct) => RunAsync(cli, isDryRun: true, ct))
     {
-        Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
+        Examples =
+        [
+            "swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop",
+            "swarmnet stack diff --format json shop",
+        ],
         Usage = Arguments,
         Completes = StackNames.Kind,
         Flags =
@@ -51,7 +55,7 @@ internal static class StackDeploy
         Flag.Switch(Prune, "Remove the stack's services and backup policies that are not in the files; with manifests, "
             + "also secrets and configs"),
         Flag.Text(ImagesFrom, "Take the images that run in another stack, without a build", "namespace/stack"),
-        .. StackDocument.ImageOptions(), SpecChanges.ShowValuesFlag,
+        .. StackDocument.ImageOptions(), SpecChanges.ShowValuesFlag, Flag.Format("table or json"),
     ];
 
     private static Task<int> DeployAsync(Invocation cli, CancellationToken ct)

@@ -10,12 +10,17 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal sealed class StackDeployment(Invocation cli, bool isDryRun)
 {
     private readonly DeployRetrier _retrier = new(cli, isDryRun ? null : ConvergenceOptions.Timeout(cli));
+    private readonly bool _isJson = cli.Choice("--format", "table", "json") == "json";
+    private string _outcome = StackWatcher.Unfinished;
 
     public string Stack => StackNames.Check(cli.Arguments[0]);
 
     public bool IsDryRun => isDryRun;
 
     public ComposeHint Hint { get; } = new();
+
+    /// <summary>Standard output, unless that is reserved for JSON.</summary>
+    private TextWriter Text => _isJson ? TextWriter.Null : cli.Out;
 
     /// <summary>The invocation for one namespace of a plan.</summary>
     public static Invocation In(Invocation cli, DesiredStackDto document, string ns) =>
@@ -43,16 +48,38 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
     /// <returns>the exit code</returns>
     public async Task<int> FinishAsync(DesiredStackDto document, StackPlanDto plan, CancellationToken ct)
     {
+        var json = _isJson ? new PlanJson(Stack, plan) : null;
         foreach (var change in plan.Namespaces.SelectMany(ns => ns.Changes))
             change.Warnings = Hint.Take(change);
         if (isDryRun)
         {
             cli.Context.OnPlanned(plan.Id);
-            return StackDiff.Write(cli, plan, ns => In(cli, document, ns.Name));
+            if (json is not null)
+                cli.Out.WriteLine(json.OfPreview());
+            return StackDiff.Write(cli, plan, ns => In(cli, document, ns.Name), Text);
         }
+        CliException? error = null;
+        try
+        {
+            return await ReportAsync(document, plan, ct);
+        }
+        catch (CliException e)
+        {
+            error = e;
+            throw;
+        }
+        finally
+        {
+            if (json is not null)
+                cli.Out.WriteLine(json.OfDeployment(_outcome, error));
+        }
+    }
+
+    private async Task<int> ReportAsync(DesiredStackDto document, StackPlanDto plan, CancellationToken ct)
+    {
         var outputs = plan.Namespaces.Select(ns => new DeploymentOutput(In(cli, document, ns.Name), ns)).ToList();
-        outputs.ForEach(output => output.WriteNamespace(cli.Out));
-        outputs.ForEach(output => output.Write(cli.Out, hasHeading: outputs.Count > 1, waits: !cli.IsOn("--detach")));
+        outputs.ForEach(output => output.WriteNamespace(Text));
+        outputs.ForEach(output => output.Write(Text, hasHeading: outputs.Count > 1, waits: !cli.IsOn("--detach")));
         if (!plan.Namespaces.Any(ns => ns.HasChanges() || ns.Changes.Any(one => one.Action == StackChangeDto.Refresh)))
             cli.Error.WriteLine(plan.Namespaces.Any(ns => ns.Kept.Count > 0) ? "Nothing was changed."
                 : document.Only is null ? "The stack is up to date." : "The services are up to date.");
@@ -67,7 +94,8 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
     private async Task<int> WaitAsync(
         DesiredStackDto document, StackPlanDto plan, List<DeploymentOutput> outputs, CancellationToken ct)
     {
-        var (start, areComplete) = (cli.Context.Clock.GetTimestamp(), true);
+        var start = cli.Context.Clock.GetTimestamp();
+        List<string> outcomes = [];
         foreach (var (desired, ns) in document.Namespaces.Zip(plan.Namespaces))
         {
             var services =
@@ -92,16 +120,26 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
                     await UploadNotices.ReportAsync(target, specs.Select(one => one.Spec), document, ns.Revision, ct);
                 await ServiceUrls.ReportAsync(target, specs.Select(one => one.Spec), service: null, ct);
             }
-            catch (CliException e) when (target != cli)
+            catch (CliException e)
             {
+                _outcome = watcher.Outcome switch
+                {
+                    DeploymentStatusDto.Superseded or DeploymentStatusDto.Failed => watcher.Outcome,
+                    // The services are ready, but their project files are missing.
+                    not StackWatcher.Unfinished when e.ExitCode == ExitCode.NotConverged => DeploymentStatusDto.Failed,
+                    _ => StackWatcher.Unfinished,
+                };
+                if (target == cli)
+                    throw;
                 throw target.Hints.Apply(e); // adds the namespace flag to the commands that the error suggests
             }
             Hint.ReportFinished(
                 cli, specs.Where(one => one.MayFinish && services[one.Spec.Name!] == StackChangeDto.Create));
-            areComplete &= !watcher.AwaitsPromotion;
+            outcomes.Add(watcher.Outcome);
         }
-        if (areComplete)
-            outputs.ForEach(output => output.WritePruned(cli.Out));
+        if (!outcomes.Contains(DeploymentStatusDto.Paused))
+            outputs.ForEach(output => output.WritePruned(Text));
+        _outcome = outcomes.Find(outcome => outcome != DeploymentStatusDto.Succeeded) ?? DeploymentStatusDto.Succeeded;
         return ExitCode.Ok;
     }
 }

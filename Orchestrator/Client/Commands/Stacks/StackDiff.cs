@@ -12,19 +12,23 @@ internal static class StackDiff
     ];
 
     /// <param name="cliOf">returns <paramref name="cli"/> itself for the command's own namespace</param>
+    /// <param name="output">null for standard output</param>
     /// <returns>the exit code</returns>
-    public static int Write(Invocation cli, StackPlanDto plan, Func<NamespacePlanDto, Invocation> cliOf)
+    public static int Write(
+        Invocation cli, StackPlanDto plan, Func<NamespacePlanDto, Invocation> cliOf, TextWriter? output = null)
     {
-        var changed = plan.Namespaces.Where(ns => ns.HasChanges()).ToList();
+        output ??= cli.Out;
+        var differs = plan.Namespaces.Any(ns => ns.Differs());
+        var changed = plan.Namespaces.Where(ns => differs && ns.HasChanges()).ToList();
         foreach (var ns in plan.Namespaces)
             DeploymentOutput.WriteMessages(cliOf(ns), ns);
         foreach (var ns in changed)
-            Write(cliOf(ns), cli.Out, ns, hasHeading: plan.Namespaces.Count > 1 || cliOf(ns) != cli);
-        if (changed.Count > 0)
+            Write(cliOf(ns), output, ns, hasHeading: plan.Namespaces.Count > 1 || cliOf(ns) != cli);
+        if (differs)
             return ExitCode.Changes;
         // Scripts compare standard output.
         OneShotLines.Write(cli, cli.Error, plan.Namespaces.SelectMany(ns => ns.OneShots), isPreview: true);
-        cli.Out.WriteLine("Nothing would change.");
+        output.WriteLine("Nothing would change.");
         return ExitCode.Ok;
     }
 

@@ -45,8 +45,6 @@ internal static class StackRemove
         var failures = new List<CliException>();
         foreach (var item in items)
         {
-            cli.Out.WriteLine($"Removing {item.Kind} {item.Name}");
-            await cli.Out.FlushAsync(ct);
             var failure = await TryRemoveAsync(api, item);
             // Services stop in order, which can take longer than the removal of a network waits for their tasks.
             var mayRetry = item.Kind == "network" && waitsForServices && failures.Count == 0;
@@ -56,12 +54,22 @@ internal static class StackRemove
                 failure = await TryRemoveAsync(api, item);
             }
             if (failure is not null)
+            {
                 failures.Add(failure);
+                continue;
+            }
+            cli.Out.WriteLine($"Removing {item.Kind} {item.Name}");
+            await cli.Out.FlushAsync(ct);
+            if (item.Warning is { } warning)
+                cli.WarnOnce(warning);
         }
         if (failures.Count > 0)
             throw new CliException(
-                failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
-                string.Join('\n', failures.Select(failure => failure.Message)));
+                failures[0].ExitCode,
+                failures.Count == items.Count && failures.TrueForAll(failure => failure.Status < 500)
+                    ? $"nothing was removed from stack {stack}"
+                    : $"failed to remove some resources from stack: {stack}",
+                string.Join('\n', failures.Select(failure => failure.Message).Distinct()));
         try
         {
             await cli.Api.RemoveStackRevisionsAsync(stack, ct);
@@ -84,6 +92,7 @@ internal static class StackRemove
         return new()
         {
             Id = string.Join(' ', items.Select(item => item.Id)),
+            Warnings = [.. items.Select(item => item.Warning).OfType<string>()],
             Changes =
             [
                 .. items.Select(item => new StackChangeDto
@@ -108,11 +117,11 @@ internal static class StackRemove
         var networks = await cli.Api.ListNetworksAsync(filter, ct);
         var names = await cli.Api.ListVisibleServiceNamesAsync(filter, ct);
         var policies = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
-        cli.Warn([.. policies.Select(policy => policy.RemovalWarning())]);
         return
         [
             .. policies.Select(obj => new StackItem(
-                "backup policy", obj.Volume, obj.Volume, null, api => api.RemoveBackupPolicyAsync(obj.Volume, ct))),
+                "backup policy", obj.Volume, obj.Volume, null, api => api.RemoveBackupPolicyAsync(obj.Volume, ct),
+                obj.RemovalWarning())),
             .. Sorted(services.Select(obj => new StackItem(
                 "service", obj.Id, obj.Spec.Name ?? obj.Id, obj.Spec.Labels,
                 api => api.RemoveServiceAsync(obj.Id, ct)))),
@@ -193,7 +202,8 @@ internal static class StackRemove
         }, ct);
     }
 
+    /// <param name="Warning">a consequence of the removal</param>
     private sealed record StackItem(
         string Kind, string Id, string Name, IReadOnlyDictionary<string, string>? Labels,
-        Func<ApiClient, Task> RemoveAsync);
+        Func<ApiClient, Task> RemoveAsync, string? Warning = null);
 }

@@ -31,13 +31,13 @@ internal static class StackRollback
             cli.Error.WriteLine($"The target is revision {Numbers.Text(plan.Revision)}.");
             return StackDiff.Write(cli, new() { Namespaces = [ChangesOf(plan)] }, _ => cli);
         }
-        cli.Warn(plan.Warnings);
         var retrier = new DeployRetrier(cli, timeout);
         using var api = DeploymentClient.For(cli, plan.Changes.Count);
         // The revision is explicit, so a retry cannot undo the rollback.
         var stored = await retrier.SendAsync(
             () => api.RollBackStackAsync(stack, plan.Revision, cli.Context.LoginName(), cli.Context.ExpectedPlan, ct),
             ct);
+        cli.Warn(plan.Warnings);
         if (stored.Changes.Count == 0)
             cli.Error.WriteLine($"The stack already matches revision {Numbers.Text(stored.Revision)}.");
         else

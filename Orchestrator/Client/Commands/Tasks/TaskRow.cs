@@ -66,6 +66,8 @@ internal static class TaskRows
             row => TextFormat.Id(row.Task.Status.ContainerStatus?.ContainerId ?? "", inFull)),
         new("Containers", "CONTAINERS", row => string.Join(", ", (row.Task.Status.Containers ?? []).Select(Describe))),
         new("Role", "ROLE", row => row.Task.Status.Primary == true ? "primary" : ""),
+        new("CreatedTime", row => JsonText.Time(row.Task.CreatedAt)),
+        new("CurrentStateTime", row => JsonText.Time(row.Task.Status.Timestamp)),
     ];
 
     /// <summary><c>log running (2 restarts)</c>, <c>migrate exited 0</c>.</summary>

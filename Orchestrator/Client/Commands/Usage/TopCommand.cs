@@ -180,5 +180,17 @@ internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage us
         new("NetIO", "NET I/O", row => row.NetworkBytes),
         new("BlockIO", "BLOCK I/O", row => row.DiskBytes),
         new("PIDs", "PIDS", row => row.Processes),
+        new("CPUPercent", row => row.CpuPercent),
+        new("CPUReservedCores", row => IfSet(row.Reserved.NanoCpus) / 1e9),
+        new("CPULimitCores", row => IfSet(row.Limit.NanoCpus) / 1e9),
+        new("MemUsageBytes", row => row.Use?.MemoryBytes),
+        new("MemReservedBytes", row => IfSet(row.Reserved.MemoryBytes)),
+        new("MemLimitBytes", row => IfSet(row.Limit.MemoryBytes)),
+        new("NetReceivedBytes", row => row.Use?.ReceivedBytes),
+        new("NetSentBytes", row => row.Use?.SentBytes),
+        new("BlockReadBytes", row => row.Use?.ReadBytes),
+        new("BlockWrittenBytes", row => row.Use?.WrittenBytes),
     ];
+
+    private static long? IfSet(long bound) => bound > 0 ? bound : null;
 }

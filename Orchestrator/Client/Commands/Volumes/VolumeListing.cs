@@ -57,6 +57,9 @@ internal static class VolumeListing
                 : "",
             IsShown: hasRestores),
         new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now), IsShown: false),
+        new("CreatedTime", row => JsonText.Time(row.Copy.CreatedAt)),
+        new("LastBackupTime", row => JsonText.Time(row.Volume.Backup?.LastBackup)),
+        new("LastRestoreTime", row => JsonText.Time(row.Volume.Backup?.LastRestore)),
     ];
 
     private static void Write(Invocation cli, ClusterVolumeDto volume)

@@ -50,6 +50,8 @@ internal static class WebUiCommand
             new("May", "MAY", token => PermissionText(isReadOnly: token.LooksOnly)),
             new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, cli.Now)),
             new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - cli.Now).ToLowerInvariant()),
+            new("CreatedTime", token => JsonText.Time(token.CreatedAt)),
+            new("ExpiryTime", token => JsonText.Time(token.ExpiresAt)),
         ])
         .Write(cli, await cli.Api.ListTokensAsync(ct), token => token.Id);
 

@@ -70,5 +70,6 @@ internal static class DeployWebhookCommand
         new("ID", "ID", webhook => webhook.Id),
         new("Service", "SERVICE", webhook => webhook.ServiceName),
         new("CreatedAt", "CREATED", webhook => Ages.Ago(webhook.CreatedAt, now)),
+        new("CreatedTime", webhook => JsonText.Time(webhook.CreatedAt)),
     ];
 }

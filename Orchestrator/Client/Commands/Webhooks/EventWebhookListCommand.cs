@@ -26,5 +26,6 @@ internal static class EventWebhookListCommand
         new("Url", "URL", webhook => webhook.Spec.Url ?? ""),
         new("State", "STATE", webhook => webhook.Problem is { } problem ? $"tries again: {problem}" : "ok"),
         new("CreatedAt", "CREATED", webhook => Ages.Ago(webhook.CreatedAt, now), IsShown: false),
+        new("CreatedTime", webhook => JsonText.Time(webhook.CreatedAt)),
     ];
 }

@@ -37,7 +37,7 @@ internal static class OneShotMapper
     private static OneShotVerdictDto ToDto(OneShotVerdict verdict) => new()
     {
         Service = verdict.Service.Spec.Name, Namespace = Namespaces.FromStored(verdict.Service.Namespace),
-        Reason = verdict.Reason,
+        Reason = verdict.Reason, Routine = verdict.IsRoutine,
         Action = verdict.Action switch
         {
             OneShotAction.Run => OneShotVerdictDto.Run,

@@ -3,9 +3,8 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Client.Commands.Stacks.Builds;
 
 /// <summary>Holds a builder's output back until it is of interest. Thread-safe.</summary>
-/// <param name="writer">synchronized, because concurrent builds share it</param>
 /// <param name="prefix">tells the lines of concurrent builds apart</param>
-internal sealed partial class BuildLog(TextWriter writer, string prefix)
+internal sealed partial class BuildLog(BuildConsole console, string prefix)
 {
     private const int MaxHeldLines = 10_000;
 
@@ -24,9 +23,13 @@ internal sealed partial class BuildLog(TextWriter writer, string prefix)
             if (ExportedConfig().Match(line) is { Success: true } match)
                 ConfigDigest = match.Groups[1].Value;
             if (_isShown)
-                writer.WriteLine(prefix + line);
-            else
-                _held.Enqueue(line);
+            {
+                console.WriteLine(prefix + line);
+                return;
+            }
+            if (line.Length > 0)
+                console.ShowStatus(prefix + line);
+            _held.Enqueue(line);
             if (_held.Count > MaxHeldLines)
                 _held.Dequeue();
         }
@@ -39,7 +42,7 @@ internal sealed partial class BuildLog(TextWriter writer, string prefix)
         {
             _isShown = true;
             while (_held.TryDequeue(out var line))
-                writer.WriteLine(prefix + line);
+                console.WriteLine(prefix + line);
         }
     }
 

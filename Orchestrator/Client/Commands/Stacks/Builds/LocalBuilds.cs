@@ -12,12 +12,15 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
     /// <summary>Docker Compose reads it too.</summary>
     private const string LimitVariable = "COMPOSE_PARALLEL_LIMIT";
 
+    /// <summary>With the value <c>plain</c>, Docker's builder prints its whole output, and so does a deployment.
+    /// </summary>
+    private const string ProgressVariable = "BUILDKIT_PROGRESS";
+
     private const int DefaultLimit = 4;
 
     /// <summary>A build that takes longer shows its output while it runs.</summary>
-    private static readonly TimeSpan SilentTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SilentTime = TimeSpan.FromMinutes(1);
 
-    private readonly TextWriter _errors = TextWriter.Synchronized(cli.Error);
     private readonly ConcurrentQueue<string> _temporaryTags = new();
     private readonly List<Task> _cleanups = [];
 
@@ -25,8 +28,7 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
 
     /// <summary>Receives a build and its temporary tag.</summary>
     /// <param name="image">null if only an export can describe it</param>
-    /// <returns>whether the image is new to the cluster</returns>
-    public delegate Task<bool> Collector(BuildGroup group, string tag, BuiltImage? image, CancellationToken ct);
+    public delegate Task Collector(BuildGroup group, string tag, BuiltImage? image, CancellationToken ct);
 
     /// <summary>The first failure cancels the other builds.</summary>
     public async Task RunAsync(
@@ -37,13 +39,21 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
         using var slots = new SemaphoreSlim(Limit());
         using var exports = new SemaphoreSlim(slots.CurrentCount);
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var console = new BuildConsole(cli.Context, IsQuiet);
         List<(BuildGroup Group, Task Run)> runs = [];
         foreach (var group in groups)
         {
             var earlier = runs.Where(run => group.ConflictsWith(run.Group)).Select(run => run.Run).ToList();
             runs.Add((group, RunAfterAsync(group, Task.WhenAll(earlier))));
         }
-        await Task.WhenAll(runs.Select(run => run.Run));
+        try
+        {
+            await Task.WhenAll(runs.Select(run => run.Run));
+        }
+        finally
+        {
+            console.EraseStatus();
+        }
 
         async Task RunAfterAsync(BuildGroup group, Task earlier)
         {
@@ -51,7 +61,7 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
             try
             {
                 var prefix = groups.Count > 1 ? $"{group.Title} | " : "";
-                await BuildAsync(group, prefix, slots, CollectAsync, failure.Token);
+                await BuildAsync(group, console, prefix, slots, CollectAsync, failure.Token);
             }
             catch
             {
@@ -60,12 +70,11 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
             }
         }
 
-        async Task<bool> CollectAsync(BuildGroup group, string tag, BuiltImage? image, CancellationToken token)
+        async Task CollectAsync(BuildGroup group, string tag, BuiltImage? image, CancellationToken token)
         {
             await exports.WaitAsync(token);
-            var isNew = await collect(group, tag, image, token);
+            await collect(group, tag, image, token);
             exports.Release(); // a failure cancels the others
-            return isNew;
         }
     }
 
@@ -85,10 +94,13 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
 
     /// <param name="slots">limits only the builders, so that the next one starts while an image is collected</param>
     private async Task BuildAsync(
-        BuildGroup group, string prefix, SemaphoreSlim slots, Collector collect, CancellationToken ct)
+        BuildGroup group, BuildConsole console, string prefix, SemaphoreSlim slots, Collector collect,
+        CancellationToken ct)
     {
         var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
-        var log = new BuildLog(_errors, prefix);
+        var log = new BuildLog(console, prefix);
+        if (cli.Context.Variable(ProgressVariable) == "plain" && !IsQuiet)
+            log.Show();
         await RunAsync(loads: false);
         // A builder outside the engine needs --load. It is not the default because the classic builder rejects it.
         var inspection = await InspectAsync(tag, ct);
@@ -102,8 +114,7 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
             inspection = await InspectAsync(tag, ct);
         }
         var image = inspection is null ? null : BuiltImage.Parse(inspection, log.ConfigDigest);
-        if (await collect(group, tag, image, ct) && !IsQuiet)
-            log.Show();
+        await collect(group, tag, image, ct);
 
         async Task RunAsync(bool loads)
         {
@@ -113,7 +124,7 @@ internal sealed class LocalBuilds(Invocation cli, bool isDryRun) : IAsyncDisposa
             {
                 _temporaryTags.Enqueue(tag);
                 if (!IsQuiet)
-                    _errors.WriteLine($"Building {group.Title}");
+                    console.WriteLine($"Building {group.Title}");
             }
             string[] flags = loads ? ["--load"] : [];
             await using var timer = cli.Context.Clock.CreateTimer(
