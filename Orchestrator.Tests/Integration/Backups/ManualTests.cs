@@ -47,6 +47,10 @@ internal abstract partial class ManualTests
         return [.. Block().Matches(section).Select(block => $"exec <<<y\n{block.Groups[1].Value}")];
     }
 
+    /// <inheritdoc cref="BlocksOf"/>
+    protected static string FirstYamlOf(string file) =>
+        File.ReadAllText($"{Programs.RepositoryRoot}/docs/data/{file}").Split("```yaml\n")[1].Split("```")[0];
+
     protected async Task AwaitAsync(string command, string pattern) => await Eventually.Get(
         command, () => TryAsync(command), result => Regex.IsMatch(result.Output, pattern), TimeSpan.FromMinutes(3));
 
