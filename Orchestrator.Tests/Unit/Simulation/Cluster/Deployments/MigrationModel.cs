@@ -212,8 +212,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         // The target's own run may still be waiting, and then continues. The manager may not have seen it complete.
         var mayRun = MayLackRun(target) && ((keepsInputs && isUnfinished) || (change.IsRace && isLast)
             || !_runs.Recorded.Any(HasCompletedVersion));
-        // "A rollback runs the one-shot only if that version has never completed, and the target has failed or has
-        // services that were still waiting for it."
+        // "A rollback runs a version that has never completed, if the target revision has failed or was still waiting
+        // for it."
         var wasWaiting = target is { HasSucceeded: false, RollbackTo: null, IsExternal: false, Deployment.Services: var covered }
             && covered.Contains(Migration) && SitesIn(change.After).Any(site => covered.Contains(site.Spec.Name))
             && _runs.Recorded.Any(run => run.Permit.Inputs.IsSameVersion(restored));
@@ -256,7 +256,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         }
     }
 
-    /// <summary>The reasons of the guide's paragraph.</summary>
+    /// <summary>The reasons of the reference's rule.</summary>
     private IEnumerable<(Answer, string)> Triggers()
     {
         if (_runs.Last is not { } last)
@@ -272,7 +272,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         ];
     }
 
-    /// <summary>The reference's row for a service that awaits the one-shot and gets a new image.</summary>
+    /// <summary>The reference's cases for a service that awaits the one-shot and gets a new image.</summary>
     private Answer ForNewImage(Transition change, string site)
     {
         if (_runs.Last is not { } last || !change.HasNewImage(site) || change.Before.ServiceNamed(site) is null)
