@@ -99,6 +99,18 @@ public sealed class SingleServiceHistoryTests
         Assert.That(History.All.Single().Deployment!.Services, Has.Length.EqualTo(3));
     }
 
+    [Test]
+    public async Task A_rollback_undoes_the_release_before_the_command_of_a_disabled_profile()
+    {
+        const string Tool = "\n  tool: {image: 'tool:1', deploy: {replicas: 0, labels: {com.swarmnet.one-off.dormant: 'true'}}}";
+        await _rig.DeployAsync(File(2));
+        await DeployAsync("tool", File(2) + Tool);
+        await DeployAsync("tool", File(2) + Tool.Replace("tool:1", "tool:2", StringComparison.Ordinal));
+        Assert.That(History.DefaultRollbackTarget, Is.EqualTo(1));
+        await DeployAsync("idle", File(2) + "\n  idle: {image: 'tool:1', deploy: {replicas: 0}}");
+        Assert.That(History.DefaultRollbackTarget, Is.EqualTo(4));
+    }
+
     private static string File(int version) => $$"""
         services:
           migrate: {image: 'app:{{version}}'}

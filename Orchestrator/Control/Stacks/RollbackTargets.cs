@@ -10,12 +10,12 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
     public ulong? Default()
     {
         // Repeating the command continues a rollback that has not become ready, instead of undoing it.
-        if (history is [.., { RollbackTo: { } target } rollback]
+        if (history.LastOrDefault(revision => !OnlyPreparesCommand(revision)) is { RollbackTo: { } target } rollback
             && rollback is { IsUnfinished: true } or { Deployment.WasReady: false })
             return target;
         var current = history.Count - 1;
         while (current > 0 && (OnlyRotatesFiles(history[current - 1], history[current])
-            || OnlyRunsOneShots(history[current - 1], history[current])))
+            || OnlyRunsOneShots(history[current - 1], history[current]) || OnlyPreparesCommand(history[current])))
             current--;
         var earlier = history.Take(current).ToList();
         return (earlier.FindLast(IsSafe) ?? earlier.FindLast(revision => !revision.HasFailed))?.Number;
@@ -44,6 +44,11 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
     private static bool OnlyRunsOneShots(StackRevision before, StackRevision revision) =>
         revision is { HasSucceeded: true, RollbackTo: null, IsExternal: false } && before.HasSucceeded
         && StackRevisions.HaveSameObjects(before, revision);
+
+    /// <summary>Whether <c>exec --new --profile</c> has deployed a service without tasks. That is no release.</summary>
+    private static bool OnlyPreparesCommand(StackRevision revision) =>
+        revision is { RollbackTo: null, IsExternal: false, Deployment.Services: [var name] }
+        && revision.Services.Any(one => one.Spec.Name == name && one.Spec.Labels.ContainsKey(OneOffLabels.Dormant));
 
     private static StackRevision WithoutFileVersions(StackRevision revision) => revision with
     {
