@@ -38,6 +38,7 @@ public sealed class StackListingTests
             [{"ID":"t1","ServiceID":"zbziqjxirpubzbomnrl9t50dr","Slot":1,"DesiredState":"running","Status":{"State":"running"} }]
             """).On("GET /tasks", "[]");
         Assert.That((await CliRun.RunAsync(daemon, "stack", "ps", "--format", "{{.Name}} {{.DesiredState}}", "st")).Out, Is.EqualTo("st_db.1 Running\n"));
+        Assert.That(Uri.UnescapeDataString(daemon.Seen.Last().Query), Is.EqualTo("""?filters={"id":{"zbziqjxirpubzbomnrl9t50dr":true}}"""));
         var outcome = await CliRun.RunAsync(daemon, "stack", "ps", "sta");
         Assert.That((outcome.ExitCode, outcome.Error), Is.EqualTo((3, "Error: nothing found in stack: sta\n  Did you mean st?\n")));
     }

@@ -60,6 +60,9 @@ internal sealed class ServiceEndpoints(ApiContext context)
         const string OfStack = StackLabels.Namespace + "=";
         if (filters["label"].FirstOrDefault(label => label.StartsWith(OfStack, StringComparison.Ordinal)) is { } stack)
             return FeatureIndex.InStack(state, stack[OfStack.Length..]);
+        if (filters["id"] is [_, ..] ids)
+            return ids.SelectMany(state.Services.StartingWith).Select(entry => entry.Value)
+                .DistinctBy(service => service.Id).OrderBy(service => service.Key, StringComparer.Ordinal);
         return filters["name"] is [var prefix]
             ? state.ServicesWithNamePrefix(prefix).OrderBy(service => service.Key, StringComparer.Ordinal)
             : state.Services.Values;
