@@ -88,7 +88,7 @@ scripts/testing/build.sh Orchestrator.Tests/Benchmarks >&2
 
 run_tests() { # run_tests PROJECT PREFIX
   : >"$SWARMNET_BENCH_OUT"
-  dotnet test "Orchestrator.Tests/$1/bin/Release/net10.0/Orchestrator.Tests.$1.dll" \
+  dotnet test "Orchestrator.Tests/$1/bin/Release/net11.0/Orchestrator.Tests.$1.dll" \
     --logger "console;verbosity=normal" --filter "TestCategory=Benchmark&FullyQualifiedName~.$2" \
     -- NUnit.ExplicitMode=Relaxed 2>&1 |
     tee "$log" | { grep --line-buffered -E '^ *(fleet|autoscale): ' || true; } >&2 ||

@@ -108,7 +108,7 @@ find_binary() {
         return 0
     fi
     [ -x "$here/publish.sh" ] || { usage >&2; fail "specify the URL or folder of a release"; }
-    command -v dotnet >/dev/null 2>&1 || fail "building requires the .NET 10 SDK, but dotnet was not found: install the SDK
+    command -v dotnet >/dev/null 2>&1 || fail "building requires the .NET 11 SDK, but dotnet was not found: install the SDK
 (https://dotnet.microsoft.com/download), or specify the URL or folder of a release"
     # The build cache stays in the clone, so that it is removed with it.
     status=0

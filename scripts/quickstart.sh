@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-swarmnet=$PWD/Orchestrator/Executable/bin/Release/net10.0/swarmnet
+swarmnet=$PWD/Orchestrator/Executable/bin/Release/net11.0/swarmnet
 
 say() { printf '\n$ %s\n' "$*"; }
 can_have_networks() {

@@ -107,7 +107,7 @@ use_native_build() {
 # The proxy loads assemblies after it has dropped its privileges, and the clone may be in a private folder.
 use_managed_build() {
   managed_copy=$(mktemp -d)
-  cp Orchestrator/Executable/bin/Release/net10.0/{swarmnet,*.dll,*.json} "$managed_copy"
+  cp Orchestrator/Executable/bin/Release/net11.0/{swarmnet,*.dll,*.json} "$managed_copy"
   chmod -R a+rX "$managed_copy"
   export SWARMNET_BINARY=$managed_copy/swarmnet
 }
@@ -123,7 +123,7 @@ run() { # run PROJECT WORKERS LANE [CONDITION]
   else options+=(--logger 'console;verbosity=normal'); fi
   [[ $1 != Unit ]] || options+=(--settings Orchestrator.Tests/Unit/unit.runsettings)
   # The NUnit adapter silently drops a filter that selects more tests than its limit, 2000 by default.
-  step "$3" "${wrapper[@]}" dotnet test "Orchestrator.Tests/$1/bin/Release/net10.0/Orchestrator.Tests.$1.dll" \
+  step "$3" "${wrapper[@]}" dotnet test "Orchestrator.Tests/$1/bin/Release/net11.0/Orchestrator.Tests.$1.dll" \
     --filter "${4:+($4)&}$eligible" --logger "trx;LogFileName=$3.trx" --results-directory "$results" "${options[@]}" -- \
     NUnit.AssemblySelectLimit=1000000 "NUnit.NumberOfTestWorkers=$2" "NUnit.TestOutputXml=$PWD/$results/$3"
 }

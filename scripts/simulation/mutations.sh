@@ -39,7 +39,7 @@ build() { # build CHECK
 } >"$log" 2>&1
 
 run_tests() { # run_tests FILTER: one test at a time, because a failure does not stop concurrent ones
-  SWARMNET_TEST_SCALE=long dotnet test $unit/bin/Release/net10.0/Orchestrator.Tests.Unit.dll --filter "$1" \
+  SWARMNET_TEST_SCALE=long dotnet test $unit/bin/Release/net11.0/Orchestrator.Tests.Unit.dll --filter "$1" \
     --settings $unit/unit.runsettings -- NUnit.StopOnError=true NUnit.NumberOfTestWorkers=0 \
     RunConfiguration.TreatNoTestsAsError=true
 }
@@ -47,7 +47,7 @@ run_tests() { # run_tests FILTER: one test at a time, because a failure does not
 # Explicit seeds skip the check that all effects occur, which a patch can fail without breaking an invariant.
 run_check() { # run_check CHECK
   case $1 in
-    raft) dotnet scripts/simulation/bin/Release/net10.0/Simulation.dll --seeds "$raft_seeds" --stop --events 0 ;;
+    raft) dotnet scripts/simulation/bin/Release/net11.0/Simulation.dll --seeds "$raft_seeds" --stop --events 0 ;;
     lifecycle) run_tests '(ControlPlaneSimulationTests|ClusterSimulationTests)&TestCategory!=Long' ;;
     data) SEED=1 SEEDS=100 run_tests DataSimulationTests.No_operation_loses_data ;;
     deployment) SEED=1 SEEDS=20 run_tests DeploymentSimulationTests ;;

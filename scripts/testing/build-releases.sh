@@ -11,11 +11,19 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# A release keeps its own runtime and language version, and today's SDK builds it.
+extract() { # extract COMMIT FOLDER
+  mkdir -p "$2"
+  git archive "$1" | tar x -C "$2"
+  cp global.json "$2"
+  echo -p:LangVersion=14 >"$2/Directory.Build.rsp"
+}
+
 releases=(dab402b)
 if [[ ${1:-} == --native ]]; then
   binary=$cache/${releases[0]}-native
   if [[ ! -x $binary ]]; then
-    git archive "${releases[0]}" | tar x -C "$work"
+    extract "${releases[0]}" "$work"
     "$work/scripts/publish.sh" >&2
     install -D "$work/artifacts/swarmnet/swarmnet" "$binary.$$"
     mv "$binary.$$" "$binary"
@@ -29,7 +37,7 @@ for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }
     echo "building the released version $commit"
-    git archive --prefix "$commit/" "$commit" | tar x -C "$work"
+    extract "$commit" "$work/$commit"
     project=$work/$commit/Orchestrator
     [[ ! -d $project/Executable ]] || project+=/Executable # since version 0.4
     # A native or trimmed build would take longer than the tests that run it. ReadyToRun shortens each start of the

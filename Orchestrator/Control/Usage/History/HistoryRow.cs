@@ -28,7 +28,7 @@ public struct HistoryRow
     public readonly ulong Key => _key;
 
     public readonly ChartAnnotation Annotation =>
-        MemoryMarshal.Read<ChartAnnotation>(MemoryMarshal.AsBytes<ushort>(_payload));
+        MemoryMarshal.Read<ChartAnnotation>(MemoryMarshal.AsBytes((ReadOnlySpan<ushort>)_payload));
 
     /// <summary>NaN if it is unknown.</summary>
     public readonly float this[UsageMetric metric] => _payload[(int)metric] switch
