@@ -14,7 +14,7 @@ public sealed class FormatterGenerator : IIncrementalGenerator
             static (_, _) => true,
             static (found, _) => RecordFormatter.Of((INamedTypeSymbol)found.TargetSymbol));
         var unions = context.SyntaxProvider.ForAttributeWithMetadataName(
-            "MessagePack.UnionAttribute",
+            "MessagePack.UnionTagAttribute",
             static (_, _) => true,
             static (found, _) => UnionFormatter.Of((INamedTypeSymbol)found.TargetSymbol));
         context.RegisterSourceOutput(records, Add);

@@ -27,24 +27,24 @@ internal static class RecordFormatter
             using System;
             using System.Runtime.CompilerServices;
             using MessagePack;
-            using MessagePack.Formatters;
+            using SerializerFoundation;
             using Orchestrator.Core.Serialization;
 
             namespace {{record.ContainingNamespace.ToDisplayString()}};
 
-            {{TypeForm.DeclarationOf(record)}} : IMessagePackFormatter<{{type}}>
+            {{TypeForm.DeclarationOf(record)}} : IFormatter<{{type}}>
             {
-                public void Serialize(ref MessagePackWriter writer, {{type}} value, MessagePackSerializerOptions options)
+                public void Serialize(ref BufferWriterWriteBuffer writer, {{type}} value)
                 {
                     {{(record.IsValueType ? "" : "ArgumentNullException.ThrowIfNull(value);")}}
                     writer.WriteArrayHeader({{count}});
             {{Each(member => member.Write(), "writer.WriteNil();")}}    }
 
-                public {{type}} Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+                public {{type}} Deserialize(ref ReadOnlySpanReadBuffer reader, int depth)
                 {
-                    var slots = reader.EnterArray(options);
+                    var slots = reader.EnterArray(ref depth);
                     var record = New();
-            {{Each(member => member.Read(), "if (slots > #) reader.SkipValue();")}}        reader.LeaveArray(slots, {{count}});
+            {{Each(member => member.Read(), "if (slots > #) reader.Skip();")}}        reader.SkipRest(slots, {{count}});
                     return record;
                 }
 

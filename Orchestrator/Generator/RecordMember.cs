@@ -38,12 +38,12 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     public string Write()
     {
         var value = $"value.{property.Name}";
-        if (TypeForm.NumberOf(property.Type) is not null)
-            return $"writer.Write({Cast((property.Type as INamedTypeSymbol)?.EnumUnderlyingType)}{value});";
+        if (TypeForm.NumberOf(property.Type) is { } number)
+            return $"writer.Write{number}({Cast((property.Type as INamedTypeSymbol)?.EnumUnderlyingType)}{value});";
         return property.Type.IsReferenceType
-            ? $"if ({value} is {{ }} v{slot}) default({_formatter}).Serialize(ref writer, v{slot}, options); "
+            ? $"if ({value} is {{ }} v{slot}) default({_formatter}).Serialize(ref writer, v{slot}); "
                 + "else writer.WriteNil();"
-            : $"default({_formatter}).Serialize(ref writer, {value}, options);";
+            : $"default({_formatter}).Serialize(ref writer, {value});";
     }
 
     /// <summary>A missing or nil slot keeps the initializer's value; a required member gets the empty value.</summary>
@@ -51,7 +51,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     {
         var value = TypeForm.NumberOf(property.Type) is { } number
             ? $"{Cast(property.Type.TypeKind == TypeKind.Enum ? property.Type : null)}reader.Read{number}()"
-            : $"default({_formatter}).Deserialize(ref reader, options)";
+            : $"default({_formatter}).Deserialize(ref reader, depth)";
         var present = TypeForm.IsNullable(property.Type) ? "" : " && !reader.TryReadNil()";
         var missing = property.IsRequired ? $" else {Set(TypeForm.EmptyOf(property.Type)!)}" : "";
         return $"if (slots > {slot}{present}) {Set(value)}{missing}";
@@ -79,7 +79,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
             return "has a [Key] but cannot be both read and set";
         if (_formatter is null)
             return $"has a type that cannot be written as MessagePack: mark a record with [MessagePackObject], "
-                + "an abstract one with [Union], or use a type that TypeForm knows";
+                + "an abstract one with [UnionTag], or use a type that TypeForm knows";
         return property.IsRequired && TypeForm.EmptyOf(property.Type) is null
             ? "cannot be required: there is no empty value for data that lacks it"
             : null;

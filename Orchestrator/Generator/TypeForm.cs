@@ -46,7 +46,7 @@ internal static class TypeForm
         return $"{outerName.Substring(0, outerName.Length - "Formatter".Length)}_{type.Name}Formatter";
     }
 
-    /// <summary>The suffix of the reader method for a number, enum or bool; null for other types.</summary>
+    /// <summary>The suffix of the reader and writer methods for a number, enum or bool; null for other types.</summary>
     public static string? NumberOf(ITypeSymbol type)
     {
         var number = (type as INamedTypeSymbol)?.EnumUnderlyingType ?? type;
@@ -61,7 +61,7 @@ internal static class TypeForm
         if (IsUnion(type))
             return null;
         if (IsRecord(type))
-            return $"EmptyRecord.Of<{NameOf(type)}, {FormatterOf(type)}>(options)";
+            return $"EmptyRecord.Of<{NameOf(type)}, {FormatterOf(type)}>(depth)";
         if (IsStringId(type))
             return $"{NameOf(type)}.From(\"\")";
         return type.MetadataName switch
@@ -96,7 +96,7 @@ internal static class TypeForm
 
     private static bool IsRecord(ITypeSymbol type) => !type.IsAbstract && IsMarked(type, "MessagePackObjectAttribute");
 
-    private static bool IsUnion(ITypeSymbol type) => type.IsAbstract && IsMarked(type, "UnionAttribute");
+    private static bool IsUnion(ITypeSymbol type) => type.IsAbstract && IsMarked(type, "UnionTagAttribute");
 
     private static bool IsMarked(ITypeSymbol type, string attribute) =>
         type.GetAttributes().Any(found => found.AttributeClass?.Name == attribute);

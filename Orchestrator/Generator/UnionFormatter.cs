@@ -8,10 +8,10 @@ internal static class UnionFormatter
     public static FormatterSource Of(INamedTypeSymbol union)
     {
         var cases = union.GetAttributes()
-            .Where(attribute => attribute.AttributeClass?.Name == "UnionAttribute")
+            .Where(attribute => attribute.AttributeClass?.Name == "UnionTagAttribute")
             .Select(attribute => (
-                Tag: attribute.ConstructorArguments[0].Value,
-                Type: (INamedTypeSymbol)attribute.ConstructorArguments[1].Value!))
+                Tag: attribute.ConstructorArguments[1].Value,
+                Type: (INamedTypeSymbol)attribute.ConstructorArguments[0].Value!))
             .ToArray();
         var errors = cases.Where(found => !found.Type.IsSealed || TypeForm.FormatterOf(found.Type) is null)
             .Select(found => CompileError.Of(found.Type, "must be a sealed record with [MessagePackObject], since it has a tag"));
@@ -19,13 +19,13 @@ internal static class UnionFormatter
         var name = TypeForm.FormatterNameOf(union);
         var writes = cases.Select(found => $"""
                         case {TypeForm.NameOf(found.Type)} some:
-                            writer.Write({found.Tag});
-                            default({TypeForm.FormatterOf(found.Type)}).Serialize(ref writer, some, options);
+                            writer.WriteInt32({found.Tag});
+                            default({TypeForm.FormatterOf(found.Type)}).Serialize(ref writer, some);
                             break;
 
             """);
         var reads = cases.Select(found => $"""
-                        {found.Tag} => default({TypeForm.FormatterOf(found.Type)}).Deserialize(ref reader, options),
+                        {found.Tag} => default({TypeForm.FormatterOf(found.Type)}).Deserialize(ref reader, depth),
 
             """);
         return new FormatterSource(type, name, $$"""
@@ -34,14 +34,14 @@ internal static class UnionFormatter
             {{string.Concat(errors)}}
             using System;
             using MessagePack;
-            using MessagePack.Formatters;
+            using SerializerFoundation;
             using Orchestrator.Core.Serialization;
 
             namespace {{union.ContainingNamespace.ToDisplayString()}};
 
-            {{TypeForm.DeclarationOf(union)}} : IMessagePackFormatter<{{type}}>
+            {{TypeForm.DeclarationOf(union)}} : IFormatter<{{type}}>
             {
-                public void Serialize(ref MessagePackWriter writer, {{type}} value, MessagePackSerializerOptions options)
+                public void Serialize(ref BufferWriterWriteBuffer writer, {{type}} value)
                 {
                     ArgumentNullException.ThrowIfNull(value);
                     writer.WriteArrayHeader(2);
@@ -52,14 +52,14 @@ internal static class UnionFormatter
                     }
                 }
 
-                public {{type}} Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+                public {{type}} Deserialize(ref ReadOnlySpanReadBuffer reader, int depth)
                 {
-                    var slots = reader.EnterArray(options);
+                    var slots = reader.EnterArray(ref depth);
                     {{type}} value = UnionTag.Read(ref reader, slots, "{{union.Name}}") switch
                     {
             {{string.Concat(reads)}}            var tag => throw UnionTag.Unknown(tag, "{{union.Name}}"),
                     };
-                    reader.LeaveArray(slots, 2);
+                    reader.SkipRest(slots, 2);
                     return value;
                 }
             }

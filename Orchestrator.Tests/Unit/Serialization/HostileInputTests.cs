@@ -63,25 +63,24 @@ public sealed class HostileInputTests
     public void Bytes_after_the_value_are_refused() =>
         Assert.That(() => Read<NodeSpec>("9000"), Refuses("1 unexpected trailing bytes"));
 
-    [TestCase("ddffffffff")]
-    [TestCase("dcffff9090")]
-    [TestCase("dd00000003c2c2")]
-    public void An_array_longer_than_the_input_is_refused(string hex) =>
-        Assert.That(() => Read<ImmutableArray<bool>>(hex), Refuses("ends too early"));
+    [TestCase("ddffffffff", "out-of-range")]
+    [TestCase("dcffff9090", "cannot fit")]
+    [TestCase("dd00000003c2c2", "cannot fit")]
+    public void An_array_longer_than_the_input_is_refused(string hex, string reason) =>
+        Assert.That(() => Read<ImmutableArray<bool>>(hex), Refuses(reason));
 
-    [TestCase("dfffffffff")]
-    [TestCase("82a0a0a1")]
-    public void A_map_longer_than_the_input_is_refused(string hex) =>
-        Assert.That(() => Read<ImmutableSortedDictionary<string, string>>(hex), Refuses("ends too early"));
+    [TestCase("dfffffffff", "out-of-range")]
+    [TestCase("82a0a0a1", "cannot fit")]
+    public void A_map_longer_than_the_input_is_refused(string hex, string reason) =>
+        Assert.That(() => Read<ImmutableSortedDictionary<string, string>>(hex), Refuses(reason));
 
     [Test]
     public void Strings_and_binary_data_longer_than_the_input_are_refused()
     {
-        Assert.That(
-            () => Read<string>("dbffffffff61"),
-            Refuses("the data ends too early at byte 5"));
-        Assert.That(() => Read<ReadOnlyMemory<byte>>("c67fffffff00"), Refuses("ends too early"));
-        Assert.That(() => Read<Node>("9fc0c0c0c0c0c000c0c0c0c0c0c0c0c9ffffffff01"), Refuses("ends too early"));
+        Assert.That(() => Read<string>("dbffffffff61"), Refuses("out-of-range"));
+        Assert.That(() => Read<string>("db7fffffff61"), Refuses("cannot fit").And.Message.EndsWith("at byte 5"));
+        Assert.That(() => Read<ReadOnlyMemory<byte>>("c67fffffff00"), Refuses("cannot fit"));
+        Assert.That(() => Read<Node>("9fc0c0c0c0c0c000c0c0c0c0c0c0c0c9ffffffff01"), Refuses("out-of-range"));
     }
 
     [TestCase("a1ff")]

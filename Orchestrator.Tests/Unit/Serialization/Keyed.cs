@@ -15,12 +15,12 @@ internal static class Keyed
 
     /// <summary>Every closed hierarchy of the product that is written as MessagePack.</summary>
     public static IEnumerable<Type> Unions { get; } = [.. ProductAssemblies.Types
-        .Where(t => t.IsDefined(typeof(UnionAttribute), false)).OrderBy(t => t.FullName, StringComparer.Ordinal)];
+        .Where(t => t.IsDefined(typeof(UnionTagAttribute), false)).OrderBy(t => t.FullName, StringComparer.Ordinal)];
 
     public static bool IsRecord(Type type) => type.IsDefined(typeof(MessagePackObjectAttribute), false);
 
-    public static ImmutableArray<UnionAttribute> TagsOf(Type type) =>
-        [.. type.GetCustomAttributes<UnionAttribute>(false).OrderBy(u => u.Key)];
+    public static ImmutableArray<UnionTagAttribute> TagsOf(Type type) =>
+        [.. type.GetCustomAttributes<UnionTagAttribute>(false).OrderBy(u => u.Tag)];
 
     public static IEnumerable<PropertyInfo> MembersOf(Type record) => record
         .GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
@@ -32,7 +32,7 @@ internal static class Keyed
     public static IEnumerable<Type> PartsOf(Type record) => MembersOf(record)
         .Select(member => Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType)
         .Select(type => ItemOf(type) ?? type)
-        .SelectMany(type => TagsOf(type) is { Length: > 0 } tags ? tags.Select(tag => tag.SubType) : [type])
+        .SelectMany(type => TagsOf(type) is { Length: > 0 } tags ? tags.Select(tag => tag.CaseType!) : [type])
         .Distinct();
 
     public static Type? ItemOf(Type type) =>

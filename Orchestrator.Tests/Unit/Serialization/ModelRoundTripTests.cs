@@ -10,7 +10,7 @@ public sealed class ModelRoundTripTests
     private static IEnumerable<TestCaseData<Type, Type>> Cases =>
         from union in Keyed.Unions
         from attribute in Keyed.TagsOf(union)
-        select new TestCaseData<Type, Type>(union, attribute.SubType);
+        select new TestCaseData<Type, Type>(union, attribute.CaseType!);
 
     [TestCaseSource(nameof(Records))]
     public void Every_record_comes_back_with_all_its_members(Type record)

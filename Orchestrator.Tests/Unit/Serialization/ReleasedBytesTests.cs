@@ -36,11 +36,11 @@ public sealed class ReleasedBytesTests
     {
         if (older.NextMessagePackType != MessagePackType.Array)
         {
-            Assert.That(newer.ReadRaw().ToArray(), Is.EqualTo(older.ReadRaw().ToArray()), $"at byte {older.Consumed}");
+            Assert.That(newer.ReadRaw().ToArray(), Is.EqualTo(older.ReadRaw().ToArray()), $"at byte {older.BytesConsumed}");
             return;
         }
         var (before, now) = (older.ReadArrayHeader(), newer.ReadArrayHeader());
-        Assert.That(now, Is.GreaterThanOrEqualTo(before), $"at byte {older.Consumed}");
+        Assert.That(now, Is.GreaterThanOrEqualTo(before), $"at byte {older.BytesConsumed}");
         for (var slot = 0; slot < now; slot++)
         {
             if (slot < before)

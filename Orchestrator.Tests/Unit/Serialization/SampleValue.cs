@@ -19,7 +19,7 @@ internal sealed class SampleValue(int seed = 0)
         if (type.IsEnum)
             return PickEnum(type, n);
         if (Keyed.TagsOf(type) is { Length: > 0 } tags)
-            return Make(tags[n % tags.Length].SubType);
+            return Make(tags[n % tags.Length].CaseType!);
         if (Keyed.IsRecord(type))
             return MakeRecord(type);
         if (Keyed.ItemOf(type) is { } item)

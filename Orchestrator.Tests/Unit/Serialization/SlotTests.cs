@@ -91,7 +91,7 @@ public sealed class SlotTests
     [TestCase("926390", "no member with tag 99")]
     [TestCase("92cf000000010000000190", "no member with tag 4294967297")]
     [TestCase("9101", "[tag, value]")]
-    [TestCase("c0", "nil")]
+    [TestCase("c0", "(code 0xc0) reading array header")]
     public void A_union_that_makes_no_sense_is_refused(string hex, string reason) =>
         Assert.That(() => Read<AgentMessage>(hex), Throws.TypeOf<InvalidDataException>()
             .With.Message.Contains(reason).And.Message.Contains("cannot read AgentMessage"));

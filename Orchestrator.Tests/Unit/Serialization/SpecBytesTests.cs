@@ -53,11 +53,11 @@ public sealed class SpecBytesTests
     [Test]
     public void An_integer_out_of_range_is_refused()
     {
-        Assert.That(() => Read<byte>("cd0100"), Refuses("out of the range"));
+        Assert.That(() => Read<byte>("cd0100"), Refuses("out-of-range"));
         Assert.That(() => Read<sbyte>("cc80"), Throws.TypeOf<InvalidDataException>());
         Assert.That(() => Read<short>("ce00010000"), Throws.TypeOf<InvalidDataException>());
-        Assert.That(() => Read<uint>("ff"), Refuses("out of the range"));
-        Assert.That(() => Read<long>("cfffffffffffffffff"), Refuses("out of the range"));
+        Assert.That(() => Read<uint>("ff"), Refuses("out-of-range"));
+        Assert.That(() => Read<long>("cfffffffffffffffff"), Refuses("out-of-range"));
     }
 
     [Test]

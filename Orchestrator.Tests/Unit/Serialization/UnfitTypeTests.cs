@@ -35,7 +35,7 @@ public sealed class UnfitTypeTests
     [Category("Slow")]
     public void A_member_of_a_union_is_a_sealed_record(string member) =>
         Assert.That(
-            ErrorsOf($"{member} [Union(0, typeof(Case))] public abstract record Open;"),
+            ErrorsOf($"{member} [UnionTag(typeof(Case), 0)] public abstract record Open;"),
             Has.Some.Contains("Case must be a sealed record"));
 
     [Test]
@@ -54,7 +54,7 @@ public sealed class UnfitTypeTests
 
     [Test]
     public void A_subtype_without_a_tag_is_refused() =>
-        AssertRefused<AgentMessage>(new UntaggedMessage(), "has no [Union] tag");
+        AssertRefused<AgentMessage>(new UntaggedMessage(), "has no [UnionTag] tag");
 
     [Test]
     public void A_null_is_refused_where_no_member_holds_it()
@@ -73,7 +73,7 @@ public sealed class UnfitTypeTests
     {
         var text = $"""
             namespace Some; {source}
-            [Union(0, typeof(Member))] public abstract record Hierarchy;
+            [UnionTag(typeof(Member), 0)] public abstract record Hierarchy;
             [MessagePackObject] public sealed record Member : Hierarchy;
             public sealed record Plain;
             """;

@@ -21,7 +21,7 @@ internal static class WireShape
         if (value is null)
             return null;
         if (declared is not null && Keyed.TagsOf(declared) is { Length: > 0 } tags)
-            return new JsonArray(tags.Single(u => u.SubType == value.GetType()).Key, Of(value));
+            return new JsonArray(tags.Single(u => u.CaseType == value.GetType()).Tag, Of(value));
         if (Keyed.IsRecord(value.GetType()))
             return Record(value);
         if (Keyed.IsStringId(value.GetType()))

@@ -49,8 +49,8 @@ public sealed class LogShapeTests
         var text = new StringBuilder($"{type.Name}\n");
         foreach (var tag in Keyed.TagsOf(type))
         {
-            text.Append($"  case {tag.Key} {tag.SubType.Name}\n");
-            Add(tag.SubType, types);
+            text.Append($"  case {tag.Tag} {tag.CaseType!.Name}\n");
+            Add(tag.CaseType, types);
         }
         if (type.IsEnum)
             foreach (var name in Enum.GetNames(type))

@@ -17,7 +17,7 @@ public sealed class StoredKindTests
     {
         Assert.That(StoredKinds.ByTable.Select(kind => kind.Table), Is.EqualTo(Enum.GetValues<Table>()));
         Assert.That(StoredKinds.ByTable.Select((kind, number) => (number, kind.RecordType)),
-            Is.EqualTo(Keyed.TagsOf(typeof(IStoreObject)).Select(tag => (tag.Key, tag.SubType))));
+            Is.EqualTo(Keyed.TagsOf(typeof(IStoreObject)).Select(tag => (tag.Tag, tag.CaseType))));
     }
 
     [Test]

@@ -4,6 +4,7 @@ using System.IO.Compression;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Serialization;
+using SerializerFoundation;
 
 namespace Orchestrator.Core.LogArchive;
 
@@ -46,24 +47,25 @@ public static class ArchiveCodec
         List<ArchiveRecord> records = [];
         if (raw.AsSpan().IndexOf(required) < 0 && !TerminalCodes.MayOccurIn(raw)) // a code may split the text
             return records;
-        var reader = new MessagePackReader(raw.AsMemory());
+        var reader = new ReadOnlySpanReadBuffer(raw);
         try
         {
-            for (long number = 0, ticks = 0; !reader.End;)
+            for (long number = 0, ticks = 0; reader.BytesRemaining > 0;)
             {
                 var kind = (RecordKind)reader.ReadByte();
                 number += reader.ReadInt64();
                 ticks += reader.ReadInt64();
+                var length = reader.ReadBinHeader();
                 var record = new ArchiveRecord(
-                    number, new(ticks, TimeSpan.Zero), kind, reader.ReadBytes()?.First ?? default);
+                    number, new(ticks, TimeSpan.Zero), kind, raw.AsMemory((int)reader.BytesConsumed, length));
+                reader.Advance(length);
                 if (number < block.First || number >= block.End || record.From < block.From || record.Time > block.To)
                     throw new InvalidDataException("a record lies outside of its block");
                 records.Add(record);
             }
             return records;
         }
-        catch (Exception e) when (e is MessagePackSerializationException or EndOfStreamException or OverflowException
-            or ArgumentOutOfRangeException)
+        catch (Exception e) when (e is MessagePackSerializationException or ArgumentOutOfRangeException)
         {
             throw new InvalidDataException("a block has a malformed record", e);
         }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Orchestrator.Core.Model;
+using SerializerFoundation;
 
 namespace Orchestrator.Core.LogArchive;
 
@@ -22,11 +23,11 @@ public sealed class BlockBuilder(long first)
 
     public void Add(ArchiveRecord record)
     {
-        var writer = new MessagePackWriter(_raw);
-        writer.Write((byte)record.Kind);
-        writer.Write(record.Number - _number);
-        writer.Write(record.Time.UtcTicks - _ticks);
-        writer.Write(record.Content.Span);
+        var writer = new BufferWriterWriteBuffer(_raw);
+        writer.WriteByte((byte)record.Kind);
+        writer.WriteInt64(record.Number - _number);
+        writer.WriteInt64(record.Time.UtcTicks - _ticks);
+        writer.WriteBinary(record.Content.Span);
         writer.Flush();
         (_number, _ticks) = (record.Number, record.Time.UtcTicks);
         _from = record.From < _from ? record.From : _from;

@@ -1,20 +1,17 @@
 using System.Runtime.CompilerServices;
-using MessagePack.Formatters;
 
 namespace Orchestrator.Core.Serialization;
 
 /// <summary>Finds generated formatters. Each assembly registers its table from a module initializer.</summary>
-public sealed class RecordResolver : IFormatterResolver
+public static class RecordResolver
 {
-    public static readonly RecordResolver Instance = new();
-
     private static ImmutableArray<Func<Type, object?>> Tables = [];
 
     public static void Register(Func<Type, object?> table) =>
         ImmutableInterlocked.Update(ref Tables, tables => tables.Add(table));
 
-    public IMessagePackFormatter<T>? GetFormatter<T>() =>
-        (IMessagePackFormatter<T>?)(Find(typeof(T)) ?? InitializeAndFind(typeof(T)));
+    public static IFormatter<T>? GetFormatter<T>() =>
+        (IFormatter<T>?)(Find(typeof(T)) ?? InitializeAndFind(typeof(T)));
 
     /// <summary>The native binary runs all initializers at its start. The managed runtime may defer them.</summary>
     private static object? InitializeAndFind(Type type)

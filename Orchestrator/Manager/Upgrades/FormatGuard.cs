@@ -22,7 +22,7 @@ internal sealed class FormatGuard(StateStore store, IProposer proposer) : IPropo
     /// <summary>Reads the first field of a serialized <see cref="Transaction"/>.</summary>
     private static long FormatOf(ReadOnlyMemory<byte> command)
     {
-        var reader = new MessagePackReader(command);
+        using var reader = new MessagePackReader(command);
         reader.ReadArrayHeader();
         return reader.ReadInt64();
     }

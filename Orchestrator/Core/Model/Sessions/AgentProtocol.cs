@@ -3,14 +3,14 @@ using System.Text;
 namespace Orchestrator.Core.Model;
 
 /// <summary>A message from an agent on its session stream. One record per frame.</summary>
-[Union(0, typeof(AgentHello))]
-[Union(1, typeof(AgentHeartbeat))]
-[Union(2, typeof(AgentStatusReport))]
-[Union(3, typeof(AgentDescription))]
-[Union(4, typeof(NetworkAck))]
-[Union(5, typeof(UsageReport))]
-[Union(6, typeof(ActivationRequest))] // requests a scale-up from zero
-[Union(7, typeof(StatusConfirmation))]
+[UnionTag(typeof(AgentHello), 0)]
+[UnionTag(typeof(AgentHeartbeat), 1)]
+[UnionTag(typeof(AgentStatusReport), 2)]
+[UnionTag(typeof(AgentDescription), 3)]
+[UnionTag(typeof(NetworkAck), 4)]
+[UnionTag(typeof(UsageReport), 5)]
+[UnionTag(typeof(ActivationRequest), 6)] // requests a scale-up from zero
+[UnionTag(typeof(StatusConfirmation), 7)]
 public abstract record AgentMessage;
 
 [MessagePackObject]
@@ -58,17 +58,17 @@ public sealed record AgentDescription : AgentMessage
 }
 
 /// <summary>A message from the leader on an agent's session stream. Tags 3 and 4 are reserved.</summary>
-[Union(0, typeof(SessionSettings))]
-[Union(1, typeof(AssignmentSet))]
-[Union(2, typeof(StatusAck))]
-[Union(5, typeof(NodeRemoved))]
-[Union(6, typeof(NetworkUpdate))]
-[Union(7, typeof(SecretOrConfigSet))]
-[Union(8, typeof(VolumeRemovalSet))]
-[Union(9, typeof(DialBackMessage))]
-[Union(10, typeof(TaskTokenSet))]
-[Union(11, typeof(PluginSet))]
-[Union(12, typeof(StatusRequest))]
+[UnionTag(typeof(SessionSettings), 0)]
+[UnionTag(typeof(AssignmentSet), 1)]
+[UnionTag(typeof(StatusAck), 2)]
+[UnionTag(typeof(NodeRemoved), 5)]
+[UnionTag(typeof(NetworkUpdate), 6)]
+[UnionTag(typeof(SecretOrConfigSet), 7)]
+[UnionTag(typeof(VolumeRemovalSet), 8)]
+[UnionTag(typeof(DialBackMessage), 9)]
+[UnionTag(typeof(TaskTokenSet), 10)]
+[UnionTag(typeof(PluginSet), 11)]
+[UnionTag(typeof(StatusRequest), 12)]
 public abstract record ManagerMessage;
 
 /// <summary>First frame of a session, and again whenever something in it changes.</summary>
@@ -338,8 +338,8 @@ public enum LogStream
     System = 3,
 }
 
-[Union(0, typeof(LogLine))]
-[Union(1, typeof(LogEnd))]
+[UnionTag(typeof(LogLine), 0)]
+[UnionTag(typeof(LogEnd), 1)]
 public abstract record LogMessage;
 
 /// <summary>A log line with its line break. A line over 64 KiB is sent as chunks of that size and the rest.</summary>
