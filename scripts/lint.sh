@@ -3,7 +3,7 @@
 #
 #   scripts/lint.sh [CHECK...]    shell, python, javascript, workflows, csharp; default: all
 #
-# Needs npm, actionlint or micromamba, and the Debian packages shellcheck, pyflakes3 and mypy.
+# Needs Node.js 26, actionlint or micromamba, and the Debian packages shellcheck, pyflakes3 and mypy.
 # Exit code 1: a finding or a missing tool.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -33,7 +33,7 @@ check_python() {
 install_node_tools() {
   cmp -s $config/package-lock.json $output/installed.json && return
   cp $config/package{,-lock}.json $output &&
-    npm ci --prefix $output --include=dev --ignore-scripts --no-audit --no-fund --loglevel error >/dev/null &&
+    npm ci --prefix $output --engine-strict --include=dev --ignore-scripts --no-audit --no-fund --loglevel error >/dev/null &&
     cp $config/package-lock.json $output/installed.json
 }
 

@@ -44,13 +44,12 @@ install_prerequisites() {
   local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
     python3-msgpack prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish
     python3-psycopg2 shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
-  command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap lego knot etcd-server etcd-client zookeeper
     python3-kazoo python3-grpcio)
   scripts/testing/need-packages.sh "${packages[@]}" || return
   # Ahead of the tests, whose timeouts leave no room for downloads.
-  if command -v npm >/dev/null; then scripts/testing/oidc-provider/install.sh || return; fi
-  if command -v npm >/dev/null; then scripts/testing/otlp-receiver/install.sh || return; fi
+  scripts/testing/oidc-provider/install.sh || return
+  scripts/testing/otlp-receiver/install.sh || return
   ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; } || return
   if ((EUID == 0)) && command -v micromamba >/dev/null; then
     scripts/lab-cache tools

@@ -48,7 +48,7 @@ jobs:
     steps:
       - run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates curl git kmod libicu72 procps python3
+          apt-get install -y --no-install-recommends ca-certificates curl git kmod libatomic1 libicu72 procps python3
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the released versions are built from the history
@@ -57,6 +57,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Install micromamba
         run: |
           /usr/share/miniconda/bin/conda create -qy -p /opt/tools --override-channels -c conda-forge micromamba

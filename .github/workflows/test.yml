@@ -37,6 +37,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: sudo scripts/testing/need-packages.sh shellcheck pyflakes3 mypy
       - name: Install actionlint
         run: |

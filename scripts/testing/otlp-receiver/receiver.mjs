@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 
 const require = createRequire(new URL('../../../artifacts/otlp-receiver/', import.meta.url));
 const grpc = require('@grpc/grpc-js');
+// Releases after 0.214 lack the generated decoder for logs.
 const definitions = require('@opentelemetry/otlp-transformer/build/src/generated/root.js');
 const { ExportLogsServiceRequest: Request, ExportLogsServiceResponse: Response } =
     definitions.opentelemetry.proto.collector.logs.v1;
