@@ -33,7 +33,8 @@ check_python() {
 install_node_tools() {
   cmp -s $config/package-lock.json $output/installed.json && return
   cp $config/package{,-lock}.json $output &&
-    npm ci --prefix $output --engine-strict --include=dev --ignore-scripts --no-audit --no-fund --loglevel error >/dev/null &&
+    npm ci --prefix $output --engine-strict --include=dev --ignore-scripts --no-audit --no-fund --loglevel error \
+      >/dev/null &&
     cp $config/package-lock.json $output/installed.json
 }
 

@@ -118,6 +118,11 @@ internal sealed class ComposeDifferentialTests
             WorkingDirectory = $"{Folder}/{side.Project.Name}", Environment = { ["VERSION"] = $"{version}" },
         });
         Assert.That(result.ExitCode, Is.EqualTo(side.ExitCode), $"{side.Name}, version {version}: {result}");
+        if (side.ExitCode == DeploymentFailed) // the command ends at the first failure, before other tasks have started
+            await Eventually.Get(
+                $"the start of all tasks of {side.Name}",
+                async () => (await _cluster.RunAsync("stack", "ps", "--format", "{{.CurrentState}}", side.Name)).Succeeded(),
+                states => Lines(states).All(state => state.Split(' ')[0] is "Running" or "Complete" or "Failed" or "Shutdown"));
     }
 
     /// <summary>Kills the processes, because <c>docker kill</c> would disable the engine's restart policy.</summary>

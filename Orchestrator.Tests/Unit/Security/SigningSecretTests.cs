@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Core.Security;
 
@@ -15,6 +16,11 @@ public sealed class SigningSecretTests
 
     [Test]
     public void A_new_secret_is_valid() => Assert.That(SigningSecret.IsValid(SigningSecret.Create(IdSource.Secure)));
+
+    [TestCase("QQ==", "QR=="), TestCase("QUI=", "QUJ=")]
+    public void The_bits_before_the_padding_are_ignored(string canonical, string stored) => Assert.That(
+        SigningSecret.Sign($"whsec_MfKQ{stored}", "id", DateTimeOffset.UnixEpoch, []),
+        Is.EqualTo("v1," + Convert.ToBase64String(HMACSHA256.HashData(Convert.FromBase64String($"MfKQ{canonical}"), "id.0."u8))));
 
     [TestCase("")]
     [TestCase("whsec_")]

@@ -17,9 +17,10 @@ public static class Capacities
     private static long Allocatable(long total, long reserved, double overcommit)
     {
         var left = Math.Max(0, total - reserved);
-        // Decimal arithmetic keeps rounding errors from putting a node over capacity.
+        // Decimal arithmetic keeps rounding errors from putting a node over capacity. The nearest double to 0.29 is
+        // below it, so the rounding recovers the number that the user wrote.
         return overcommit <= 0
             ? left
-            : (long)decimal.Min(long.MaxValue, decimal.Floor(left * (1 + (decimal)overcommit)));
+            : (long)decimal.Min(long.MaxValue, decimal.Floor(left * (1 + decimal.Round((decimal)overcommit, 12))));
     }
 }

@@ -75,7 +75,7 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
             return !line.IsEmpty && JsonSerializer.Deserialize(line, AuditJson.Default.AuditEntry) is
             {
                 User: not null, From: not null, Namespace: not null, Action: not null, Target: not null,
-                Request: not null, Result: not null,
+                Request: not null, Result: not null, Time.Ticks: > 0,
             } entry ? entry : null;
         }
         catch (JsonException)

@@ -39,7 +39,12 @@ public static class SigningSecret
     {
         if (!text.StartsWith(Prefix, StringComparison.Ordinal))
             return null;
-        var key = new byte[text.Length];
-        return Convert.TryFromBase64String(text[Prefix.Length..], key, out var length) ? key[..length] : null;
+        // A stored secret may have nonzero bits before its padding. The decoder accepts them only before other digits.
+        var (encoded, key) = (text[Prefix.Length..].TrimEnd(), new byte[text.Length]);
+        var padding = encoded.Length - encoded.TrimEnd('=').Length;
+        return padding <= 2
+            && Convert.TryFromBase64String(encoded[..^padding].PadRight(encoded.Length, 'A'), key, out var length)
+            ? key[..(length - padding)]
+            : null;
     }
 }

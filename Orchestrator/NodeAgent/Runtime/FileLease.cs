@@ -23,6 +23,8 @@ internal sealed class FileLease(SafeFileHandle handle) : IDisposable
         var descriptor = (int)handle.DangerousGetHandle();
         if (descriptor >= 0)
         {
+            // Only the open call must not wait. On a non-blocking handle, RandomAccess ignores its offset.
+            _ = LibC.fcntl(descriptor, LibC.F_SETFL, 0);
             _ = LibC.fcntl(descriptor, LibC.F_SETSIG, BreakSignal);
             if (LibC.fcntl(descriptor, LibC.F_SETLEASE, isExclusive ? LibC.F_WRLCK : LibC.F_RDLCK) == 0
                 || Errno.Last != Errno.EAGAIN)

@@ -16,7 +16,7 @@ public static partial class LibC
 {
     public const int LOCK_EX = 2, LOCK_NB = 4, LOCK_UN = 8;
     public const int F_GETFD = 1, FD_CLOEXEC = 1;
-    public const int F_SETSIG = 10, F_SETLEASE = 1024, F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
+    public const int F_SETFL = 4, F_SETSIG = 10, F_SETLEASE = 1024, F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
     public const uint RENAME_NOREPLACE = 1, RENAME_EXCHANGE = 2;
     public const int AF_INET = 2, AF_INET6 = 10, SOCK_STREAM = 1, SOCK_DGRAM = 2, MSG_DONTWAIT = 0x40;
     public const int SOL_SOCKET = 1, SO_REUSEPORT = 15, SO_PEERCRED = 17, SO_BINDTODEVICE = 25;
