@@ -157,6 +157,7 @@ internal sealed class OfferedActionTests
         await _page.GotoAsync(_address + path);
         var main = _page.GetByRole(AriaRole.Main);
         await Expect(main).ToContainTextAsync(new Regex($"No access|{Regex.Escape(loaded)}"));
+        await Expect(main).Not.ToContainTextAsync(new Regex("Loading…|Reading the repository…"));
         _seen.UnionWith(await main.Locator("[aria-haspopup=dialog]").EvaluateAllAsync<string[]>("all => all.map(one => one.ariaLabel ?? one.textContent)"));
         _tried.Add(name);
         var button = main.GetByRole(AriaRole.Button, new() { NameRegex = new Regex($"^{name}$") });
