@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
-using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Api;
 

@@ -6,7 +6,6 @@ using Orchestrator.Tests.Unit.Sessions.Agents;
 namespace Orchestrator.Tests.Unit.Clustering;
 
 [TestFixture]
-[CancelAfter(60_000)]
 internal sealed class CertificateRenewalTests
 {
     [Test]

@@ -9,7 +9,6 @@ using Orchestrator.Tests.Support.Security;
 namespace Orchestrator.Tests.Unit.Clustering;
 
 /// <summary>Admission of managers to the Raft group, and the errors for rejected requests.</summary>
-[CancelAfter(120_000)]
 public sealed class GroupAdmissionTests
 {
     private const ulong Id = 77;

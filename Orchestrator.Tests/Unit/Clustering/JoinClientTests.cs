@@ -9,7 +9,6 @@ using Orchestrator.Tests.Unit.Sessions.Agents;
 namespace Orchestrator.Tests.Unit.Clustering;
 
 [TestFixture]
-[CancelAfter(60_000)]
 internal sealed class JoinClientTests
 {
     private static readonly JoiningHost Host = new("alpha", Availability.Pause, "key");
@@ -30,7 +29,7 @@ internal sealed class JoinClientTests
     [TearDown]
     public async Task TearDown() => await _rig.DisposeAsync();
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_host_with_the_right_token_gets_its_identity()
     {
         var manager = await ManagerAsync();
@@ -43,7 +42,7 @@ internal sealed class JoinClientTests
         Assert.That((request.Availability, request.IdempotencyKey), Is.EqualTo((Availability.Pause, "key")));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_wrong_secret_is_rejected_with_the_managers_message()
     {
         var manager = await ManagerAsync(status: StatusCodes.Status403Forbidden);
@@ -55,7 +54,7 @@ internal sealed class JoinClientTests
         Assert.That(problem.Message, Does.Not.Contain(_token.Reveal()));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_token_of_another_cluster_is_never_sent()
     {
         using var other = new TestPki();
@@ -79,7 +78,7 @@ internal sealed class JoinClientTests
         Assert.That(problem.Message, Does.Contain(address));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     [Category("Slow")]
     public async Task A_slow_manager_is_awaited()
     {
@@ -90,7 +89,7 @@ internal sealed class JoinClientTests
         Assert.That(identity.ClusterId, Is.EqualTo(_rig.Pki.ClusterId));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_manager_that_accepts_and_never_answers_is_unreachable_after_the_join_timeout()
     {
         var manager = await ManagerAsync(hangs: true);
@@ -125,7 +124,7 @@ internal sealed class JoinClientTests
         Assert.That(problem.Failure, Is.EqualTo(JoinFailure.NotAManager));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_garbled_response_is_reported_as_not_a_manager()
     {
         var manager = await ManagerAsync(answer: [0xc1]);
@@ -133,7 +132,7 @@ internal sealed class JoinClientTests
         Assert.That((await ProblemAsync(manager.Address, _token)).Failure, Is.EqualTo(JoinFailure.NotAManager));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Clocks_that_differ_are_named_as_the_reason()
     {
         var manager = await ManagerAsync();
@@ -147,7 +146,7 @@ internal sealed class JoinClientTests
         Assert.That(_requests, Is.Empty);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_node_renews_its_certificate_for_a_new_key()
     {
         var manager = await ManagerAsync();
@@ -174,7 +173,7 @@ internal sealed class JoinClientTests
         Assert.That(path.Value, Is.EqualTo(ClusterPaths.Leave));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_host_joins_at_the_leader_that_another_manager_names()
     {
         var leader = await ManagerAsync();
@@ -186,7 +185,7 @@ internal sealed class JoinClientTests
         Assert.That(_requests, Has.Count.EqualTo(1));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_node_renews_and_leaves_at_the_leader_that_another_manager_names()
     {
         var leader = await ManagerAsync();

@@ -8,7 +8,6 @@ using Orchestrator.Tests.Unit.Store;
 namespace Orchestrator.Tests.Unit.Clustering;
 
 /// <summary>Managers join, are demoted, lose their disks and change their addresses.</summary>
-[CancelAfter(120_000)]
 public sealed class ManagersOverTlsTests
 {
     private readonly List<ManagerHost> _hosts = [];

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Client.CommandLine;
-using Orchestrator.Tests.Unit.Access;
 
 namespace Orchestrator.Tests.Unit.Deployments;
 

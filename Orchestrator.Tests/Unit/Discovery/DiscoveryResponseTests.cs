@@ -8,7 +8,6 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Discovery;
 
 /// <summary>Responses that a healthy store or plugin does not send.</summary>
-[CancelAfter(60_000)]
 public sealed class DiscoveryResponseTests
 {
     private static readonly ManagerRegistration Entry = new("n1", "192.0.2.1:2377");
@@ -48,7 +47,7 @@ public sealed class DiscoveryResponseTests
         Assert.That(() => source.ListAsync(default), Throws.TypeOf<DiscoveryException>().With.Message.Contains("plugin stub"));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_plugin_need_not_support_registration(CancellationToken ct)
     {
         var plugin = new StubPlugin(404, "");

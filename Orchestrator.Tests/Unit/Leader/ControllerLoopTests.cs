@@ -9,7 +9,6 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Leader;
 
-[CancelAfter(60_000)]
 public sealed class ControllerLoopTests
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
@@ -26,7 +25,7 @@ public sealed class ControllerLoopTests
         proposer.Apply(Change.Create(new Node { Id = new NodeId("a") }));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_wait_longer_than_any_timer_does_not_end_the_loop(CancellationToken ct)
     {
         var controller = new ScriptedController(_ => new ControllerDecision([], time.GetUtcNow().AddDays(1000)));
@@ -36,7 +35,7 @@ public sealed class ControllerLoopTests
         await controller.DecidedAsync(times: 2, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_clock_that_is_set_back_delays_nothing_by_more_than_a_minute(CancellationToken ct)
     {
         var decided = 0;
@@ -49,7 +48,7 @@ public sealed class ControllerLoopTests
         await controller.DecidedAsync(times: 2, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_rejected_decision_is_retried_with_exponential_backoff(CancellationToken ct)
     {
         var outdated = store.Current.Node(new NodeId("a"))! with { Meta = new ObjectMeta { Version = 77 } };
@@ -63,7 +62,7 @@ public sealed class ControllerLoopTests
         }
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_decision_that_cannot_be_written_does_not_end_the_loop(CancellationToken ct)
     {
         proposer.MaxBytes = 10;
@@ -76,7 +75,7 @@ public sealed class ControllerLoopTests
         await controller.DecidedAsync(times: 2, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_decision_that_commits_after_its_timeout_is_not_made_twice([Values(1, 3)] int timeouts, CancellationToken ct)
     {
         var plane = new ControlPlane();
@@ -92,7 +91,7 @@ public sealed class ControllerLoopTests
         Assert.That(log.MostTasks, Is.EqualTo(1));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_leadership_may_end_while_a_decision_is_being_written(CancellationToken ct)
     {
         proposer.Hold();

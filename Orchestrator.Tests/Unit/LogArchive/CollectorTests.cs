@@ -14,7 +14,7 @@ using Orchestrator.Tests.Support.Runtime.Processes;
 namespace Orchestrator.Tests.Unit.LogArchive;
 
 /// <summary>Real processes and files on a node, and one manager's archive.</summary>
-[TestFixture, CancelAfter(120_000)]
+[TestFixture]
 public sealed class CollectorTests
 {
     private ProcessHost _node = null!;
@@ -42,7 +42,7 @@ public sealed class CollectorTests
         _audit.Dispose();
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task The_output_of_a_task_that_is_removed_during_a_partition_arrives_after_a_restart(CancellationToken ct)
     {
         _isCutOff = true;
@@ -59,7 +59,7 @@ public sealed class CollectorTests
         Assert.That((await _manager.ViewAsync()).Sources.Single().Last.IsComplete);
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task A_restart_repeats_no_line(CancellationToken ct)
     {
         await RunTaskAsync("echo one; echo two");
@@ -73,7 +73,7 @@ public sealed class CollectorTests
         Assert.That(await _manager.ReadAsync(), Is.EqualTo(["one", "two"]));
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task A_service_that_opts_out_is_not_read([Values] bool byDriver, CancellationToken ct)
     {
         await RunTaskAsync("echo secret");
@@ -86,7 +86,7 @@ public sealed class CollectorTests
         Assert.That(await Run.Containers.WaitUntilQueuedAsync(Assignments.Id(1), ct), Is.False);
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task Requests_and_audit_entries_are_archived_once_across_a_rotation_and_a_restart(CancellationToken ct)
     {
         var log = Path.Combine(_node.DataDir, "access.log");
@@ -125,7 +125,7 @@ public sealed class CollectorTests
         }
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task The_output_of_a_command_is_archived_up_to_a_limit_and_reaches_its_client_whole(CancellationToken ct)
     {
         Start();

@@ -20,7 +20,6 @@ namespace Orchestrator.Tests.Unit.Networks;
 
 /// <summary>Standalone containers on attachable networks, with a real socket and a scripted manager.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[CancelAfter(60_000)]
 public sealed class StandaloneAttachTests : IAsyncDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(30);

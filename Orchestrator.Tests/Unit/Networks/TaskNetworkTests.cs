@@ -8,7 +8,6 @@ using Orchestrator.Tests.Unit.Tasks;
 namespace Orchestrator.Tests.Unit.Networks;
 
 /// <summary>How an agent runs a task that has networks.</summary>
-[CancelAfter(60_000)]
 internal sealed class TaskNetworkTests
 {
     private static readonly PortConfig Published = new() { Target = 80, Published = 8080, Mode = PublishMode.Host };

@@ -6,7 +6,6 @@ using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Security;
 
-[CancelAfter(30_000)]
 public sealed class CaRotationsTests
 {
     private static readonly DateTimeOffset Now = TestPki.Now;
@@ -57,7 +56,7 @@ public sealed class CaRotationsTests
             "except to drop a CA that a restored backup does not have");
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task Old_and_new_certificates_connect_during_a_rotation_and_only_new_ones_afterwards(CancellationToken ct)
     {
         var rotating = Begin(_cluster);

@@ -10,7 +10,6 @@ using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Security;
 
-[CancelAfter(30_000)]
 public sealed class TlsPolicyTests
 {
     private static readonly StoppedClock Clock = new(TestPki.Now);
@@ -24,6 +23,7 @@ public sealed class TlsPolicyTests
 
     [TestCase(NodeRole.Worker)]
     [TestCase(NodeRole.Manager)]
+    [CancelAfter(30_000)]
     public async Task Nodes_of_one_cluster_authenticate_each_other(NodeRole role, CancellationToken ct)
     {
         using var node = pki.Node(role);
@@ -36,7 +36,7 @@ public sealed class TlsPolicyTests
         Assert.That(stream.NegotiatedApplicationProtocol, Is.EqualTo(SslApplicationProtocol.Http2));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_joining_host_is_accepted_as_anonymous(CancellationToken ct)
     {
         using var manager = pki.Manager();
@@ -46,7 +46,7 @@ public sealed class TlsPolicyTests
         Assert.That(await server.AcceptedAsync(ct), Is.Null);
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_manager_of_another_CA_is_refused(CancellationToken ct)
     {
         using var other = new TestPki { ClusterId = pki.ClusterId };
@@ -59,7 +59,7 @@ public sealed class TlsPolicyTests
         Assert.That(problem.Message, Does.Contain(server.Address.Port.ToString(CultureInfo.InvariantCulture)));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_manager_that_names_another_cluster_is_refused(CancellationToken ct)
     {
         using var manager = pki.Node(NodeRole.Manager, cluster: new ClusterId(IdSource.Secure.Next()));
@@ -70,7 +70,7 @@ public sealed class TlsPolicyTests
         Assert.That(problem.Message, Does.Contain("another cluster"));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_worker_that_impersonates_a_manager_is_rejected(CancellationToken ct)
     {
         using var worker = pki.Worker();
@@ -82,6 +82,7 @@ public sealed class TlsPolicyTests
 
     [TestCase(-100, "expired")]
     [TestCase(1, "not valid before 2026-03-02T11:00:00Z")]
+    [CancelAfter(30_000)]
     public async Task A_manager_whose_certificate_is_not_valid_now_is_refused_with_both_times(
         int days, string what, CancellationToken ct)
     {
@@ -94,7 +95,7 @@ public sealed class TlsPolicyTests
         Assert.That(problem.Message, Does.Contain("the clocks of this host and the manager differ"));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_node_whose_own_certificate_expired_does_not_even_connect(CancellationToken ct)
     {
         using var node = pki.Worker(TestPki.Now.AddDays(-100));
@@ -103,7 +104,7 @@ public sealed class TlsPolicyTests
         Assert.That(problem.Problem, Is.EqualTo(PeerProblem.OwnCertificateExpired));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_client_of_another_CA_is_refused_by_the_server(CancellationToken ct)
     {
         using var other = new TestPki { ClusterId = pki.ClusterId };
@@ -111,21 +112,21 @@ public sealed class TlsPolicyTests
         Assert.That(await RefusedByServer(stranger, ct), Is.EqualTo(PeerProblem.WrongCluster));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_client_of_another_cluster_id_is_refused_by_the_server(CancellationToken ct)
     {
         using var stranger = pki.Node(NodeRole.Worker, cluster: new ClusterId(IdSource.Secure.Next()));
         Assert.That(await RefusedByServer(stranger, ct), Is.EqualTo(PeerProblem.WrongCluster));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_client_with_an_expired_certificate_is_refused_by_the_server(CancellationToken ct)
     {
         using var late = pki.Worker(TestPki.Now.AddDays(-100));
         Assert.That(await RefusedByServer(late, ct), Is.EqualTo(PeerProblem.Clock));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task TLS_1_2_is_refused(CancellationToken ct)
     {
         using var manager = pki.Manager();
@@ -139,7 +140,7 @@ public sealed class TlsPolicyTests
         Assert.That(async () => await server.AcceptedAsync(ct), Throws.InstanceOf<AuthenticationException>());
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_server_that_speaks_only_TLS_1_2_is_not_a_manager(CancellationToken ct)
     {
         using var manager = pki.Manager();
@@ -169,7 +170,7 @@ public sealed class TlsPolicyTests
         }
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_renewed_certificate_is_shown_from_the_next_connection_on(CancellationToken ct)
     {
         using var first = pki.Manager();
@@ -184,7 +185,7 @@ public sealed class TlsPolicyTests
             Assert.That(Shown(stream), Is.EqualTo(second.Peer));
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_port_where_nothing_listens_is_unreachable_at_once(CancellationToken ct)
     {
         using var node = pki.Worker();

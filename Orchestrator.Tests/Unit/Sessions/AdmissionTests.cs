@@ -10,7 +10,6 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Sessions;
 
-[CancelAfter(60_000)]
 public sealed class AdmissionTests
 {
     private ManagerUnderTest manager = null!;
@@ -21,7 +20,7 @@ public sealed class AdmissionTests
     [TearDown]
     public async Task TearDown() => await manager.DisposeAsync();
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_host_with_a_worker_token_becomes_a_worker(CancellationToken ct)
     {
         Assert.That(JoinToken.TryParse(manager.Cluster.WorkerToken, out var token, out _));
@@ -43,7 +42,7 @@ public sealed class AdmissionTests
         Assert.That(manager.State.Node(joined.NodeId)!.Status.State, Is.EqualTo(NodeState.Ready));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_retry_after_a_lost_response_gets_the_same_node(CancellationToken ct)
     {
         using var lost = await JoinWithKeyAsync("first host", ct);
@@ -55,7 +54,7 @@ public sealed class AdmissionTests
         Assert.That(other.NodeId, Is.Not.EqualTo(lost.NodeId));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task An_idempotency_key_gives_no_certificate_for_a_node_that_has_connected(CancellationToken ct)
     {
         using var first = await JoinWithKeyAsync("key", ct);
@@ -64,7 +63,7 @@ public sealed class AdmissionTests
         Assert.That(second.NodeId, Is.Not.EqualTo(first.NodeId));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_worker_with_an_expired_certificate_rejoins_as_the_same_node(CancellationToken ct)
     {
         using var formerKey = new KeyAndRequest();
@@ -78,7 +77,7 @@ public sealed class AdmissionTests
         Assert.That((joined.NodeId, manager.State.Nodes.Count), Is.EqualTo((expired.NodeId, 1)));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_join_with_plain_overlay_traffic_creates_no_node_but_a_node_can_rejoin(CancellationToken ct)
     {
         var plain = new JoiningNetwork { HasNetworks = true };
@@ -93,7 +92,7 @@ public sealed class AdmissionTests
         Assert.That(answer.StatusCode, Is.EqualTo(HttpStatusCode.OK));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_rejoin_needs_the_key_of_a_worker_that_is_not_connected(CancellationToken ct)
     {
         using var node = manager.AddNode();
@@ -112,7 +111,7 @@ public sealed class AdmissionTests
             Rejoining.Prove(former, request.CertificateRequest, isRequired: true);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_rotated_token_is_refused_as_such(CancellationToken ct)
     {
         var old = manager.Cluster.WorkerToken;
@@ -122,7 +121,7 @@ public sealed class AdmissionTests
         Assert.That(manager.State.Nodes, Is.Empty);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_token_that_is_rotated_while_the_host_joins_is_refused(CancellationToken ct)
     {
         var next = JoinToken.Create(manager.Pki.CaCertificate, IdSource.Secure).Reveal();
@@ -131,7 +130,7 @@ public sealed class AdmissionTests
         Assert.That(manager.State.Nodes, Is.Empty);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_change_of_other_settings_meanwhile_does_not_stop_a_join(CancellationToken ct)
     {
         var spec = manager.Cluster.Spec with { TaskHistoryLimit = 7 };
@@ -142,7 +141,7 @@ public sealed class AdmissionTests
         Assert.That(manager.State.Nodes, Has.Count.EqualTo(1));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_token_of_another_cluster_is_refused_as_such(CancellationToken ct)
     {
         using var other = new TestPki();
@@ -151,7 +150,7 @@ public sealed class AdmissionTests
             request => request with { Token = token }, HttpStatusCode.Forbidden, "belongs to another cluster", ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_host_with_a_manager_token_gets_a_managers_certificate_and_row(CancellationToken ct)
     {
         using var key = new KeyAndRequest();
@@ -162,7 +161,7 @@ public sealed class AdmissionTests
         Assert.That(manager.State.Node(joined.NodeId)!.Spec.Role, Is.EqualTo(NodeRole.Manager));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Malformed_join_requests_are_rejected_with_a_reason(CancellationToken ct)
     {
         await RefusedAsync(request => request with { Token = "x" }, HttpStatusCode.BadRequest, "SWMTKN-1-", ct);
@@ -192,7 +191,7 @@ public sealed class AdmissionTests
         Assert.That(Enumerable.Range(0, 21).Select(_ => Join()).ToArray(), Is.EqualTo(Enumerable.Repeat(400, 20).Append(429)));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_follower_rejects_joins_but_serves_the_CA(CancellationToken ct)
     {
         manager.Leading = null;
@@ -202,7 +201,7 @@ public sealed class AdmissionTests
         Assert.That(ca, Is.EqualTo(manager.Cluster.CaCertificate));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_node_renews_its_certificate_with_the_current_one(CancellationToken ct)
     {
         using var node = manager.AddNode();
@@ -215,6 +214,7 @@ public sealed class AdmissionTests
     [TestCase(NodeRole.Manager, false, NodeRole.Manager)]
     [TestCase(NodeRole.Worker, true, NodeRole.Manager)]
     [TestCase(NodeRole.Worker, false, NodeRole.Worker)]
+    [CancelAfter(60_000)]
     public async Task Renewal_issues_a_manager_certificate_to_a_desired_manager_or_Raft_member(
         NodeRole wanted, bool isMember, NodeRole role, CancellationToken ct)
     {
@@ -225,7 +225,7 @@ public sealed class AdmissionTests
         Assert.That(next.Role, Is.EqualTo(role));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Renewal_sees_a_demotion_that_another_leader_committed(CancellationToken ct)
     {
         using var node = manager.AddNode(row => row with { Spec = row.Spec with { Role = NodeRole.Manager } });
@@ -239,7 +239,7 @@ public sealed class AdmissionTests
         Assert.That(next.Role, Is.EqualTo(NodeRole.Worker));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Renewal_fails_when_the_read_barrier_fails(CancellationToken ct)
     {
         using var node = manager.AddNode();
@@ -272,6 +272,7 @@ public sealed class AdmissionTests
     [TestCase(ClusterPaths.Leave)]
     [TestCase(ClusterPaths.Withdraw)]
     [TestCase(ClusterPaths.Session)]
+    [CancelAfter(60_000)]
     public async Task Without_a_certificate_nothing_else_is_served(string path, CancellationToken ct)
     {
         using var client = manager.ClientOf(null);
@@ -282,6 +283,7 @@ public sealed class AdmissionTests
 
     [TestCase(ClusterPaths.Renew)]
     [TestCase(ClusterPaths.Leave)]
+    [CancelAfter(60_000)]
     public async Task A_removed_node_is_refused(string path, CancellationToken ct)
     {
         using var node = manager.AddNode();
@@ -293,7 +295,7 @@ public sealed class AdmissionTests
         Assert.That(await answer.Content.ReadAsStringAsync(ct), Does.Contain("was removed"));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_sixteenth_manager_is_rejected_but_a_worker_can_join(CancellationToken ct)
     {
         var nodes = Enumerable.Range(0, ManagerCount.Max)
@@ -307,7 +309,7 @@ public sealed class AdmissionTests
             node.Dispose();
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Withdrawing_a_failed_join_deletes_the_node_and_is_idempotent(
         CancellationToken ct)
     {
@@ -321,7 +323,7 @@ public sealed class AdmissionTests
         }
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_node_in_use_cannot_be_withdrawn(CancellationToken ct)
     {
         using var used = manager.AddNode();
@@ -338,7 +340,7 @@ public sealed class AdmissionTests
         Assert.That(manager.State.Nodes, Has.Count.EqualTo(2));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_node_that_leaves_is_down_at_once(CancellationToken ct)
     {
         using var node = manager.AddNode();

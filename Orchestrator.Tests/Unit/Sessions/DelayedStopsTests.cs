@@ -5,7 +5,6 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Sessions;
 
 /// <summary>A task is stopped only after all nodes have stopped routing new connections to it.</summary>
-[CancelAfter(30_000)]
 public sealed class DelayedStopsTests
 {
     private static readonly TaskId Task1 = new("t1");
@@ -85,7 +84,7 @@ public sealed class DelayedStopsTests
         }
     }
 
-    [Test]
+    [Test, CancelAfter(30_000)]
     public async Task A_held_stop_is_released_after_the_timeout(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);

@@ -2,10 +2,9 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Sessions;
 
-[CancelAfter(60_000)]
 public sealed class HeartbeatTests
 {
-    [Test]
+    [Test, CancelAfter(60_000)]
     [Category("Slow")]
     public async Task A_heartbeat_timeout_marks_a_node_down_until_it_reconnects(CancellationToken ct)
     {
@@ -35,7 +34,7 @@ public sealed class HeartbeatTests
         });
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Heartbeats_keep_a_node_ready(CancellationToken ct)
     {
         await using var manager = await ManagerUnderTest.StartAsync(TimeSpan.FromMilliseconds(500));

@@ -7,12 +7,11 @@ using Orchestrator.Tests.Support.Sessions;
 namespace Orchestrator.Tests.Unit.Upgrades;
 
 /// <summary>State of version 0.2, which has format 9, is served but not changed until it has been migrated.</summary>
-[CancelAfter(120_000)]
 internal sealed class MigrationBarrierTests
 {
     private const int OldFormat = 9;
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task Sessions_renew_leases_but_nothing_is_written_or_assigned_before_the_migration(CancellationToken ct)
     {
         await using var manager = await ManagerUnderTest.StartAsync(format: OldFormat);
@@ -64,7 +63,7 @@ internal sealed class MigrationBarrierTests
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), Is.Null);
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task The_API_serves_reads_and_backups_and_refuses_changes(CancellationToken ct)
     {
         await using var host = await ApiHost.StartAsync();

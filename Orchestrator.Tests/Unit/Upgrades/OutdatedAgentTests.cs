@@ -5,7 +5,6 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Upgrades;
 
-[CancelAfter(120_000)]
 internal sealed class OutdatedAgentTests
 {
     [TestCase("0.1.0", true), TestCase("0.5.0", true), TestCase("0.5.9-rc.1", true), TestCase("0.5.0+abc", true)]
@@ -15,6 +14,7 @@ internal sealed class OutdatedAgentTests
         Assert.That(UpgradeGate.IsOutdated(version), Is.EqualTo(isOutdated));
 
     [TestCase("0.2.0", TaskState.Shutdown, false), TestCase("0.6.0", TaskState.Running, true)]
+    [CancelAfter(120_000)]
     public async Task An_outdated_agent_keeps_its_session_and_running_tasks_and_starts_no_other(
         string version, TaskState ofNewTask, bool isAvailable, CancellationToken ct)
     {
@@ -59,6 +59,7 @@ internal sealed class OutdatedAgentTests
     }
 
     [TestCase("upgraded"), TestCase("outdated"), TestCase("down")]
+    [CancelAfter(120_000)]
     public async Task A_version_from_before_the_migration_is_trusted_only_once_the_node_has_confirmed_it(string outcome, CancellationToken ct)
     {
         var (plane, time) = (new ControlPlane(), new FakeTimeProvider());

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Tests.Unit.Deployments;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 

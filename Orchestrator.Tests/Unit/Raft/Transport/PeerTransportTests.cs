@@ -6,7 +6,6 @@ using Orchestrator.Tests.Support.Security;
 namespace Orchestrator.Tests.Unit.Raft.Transport;
 
 /// <summary>Two members over real TLS on the loopback.</summary>
-[CancelAfter(60_000)]
 public sealed class PeerTransportTests
 {
     private TestPki _pki = null!;
@@ -33,7 +32,7 @@ public sealed class PeerTransportTests
         _pki.Dispose();
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Messages_arrive_in_order_and_in_one_piece(CancellationToken ct)
     {
         _a.Follow(_b);
@@ -49,7 +48,7 @@ public sealed class PeerTransportTests
             Assert.That((await NextAsync<Message.ReadIndex>(ct)).RequestId, Is.EqualTo(i));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_lost_connection_is_reported_and_reestablished(CancellationToken ct)
     {
         _a.Follow(_b);
@@ -65,7 +64,7 @@ public sealed class PeerTransportTests
         await _a.UntilLinkAsync(_b, link => link is { IsUp: true, Problem: "" }, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task An_unknown_peer_is_reached_at_its_advertised_address(CancellationToken ct)
     {
         await _a.ListenAsync();
@@ -77,7 +76,7 @@ public sealed class PeerTransportTests
         await _b.SendUntilReceivedAsync(_a, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task An_advertised_address_overrides_a_stale_one_in_the_log(CancellationToken ct)
     {
         await _a.ListenAsync();
@@ -91,7 +90,7 @@ public sealed class PeerTransportTests
         await _b.SendUntilReceivedAsync(_a, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_returning_peer_is_reconnected_without_backoff([Values] bool isElsewhere, CancellationToken ct)
     {
         await _a.ListenAsync();
@@ -107,7 +106,7 @@ public sealed class PeerTransportTests
         await patient.SendUntilReceivedAsync(_a, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_new_address_is_followed(CancellationToken ct)
     {
         await using var moved = new PeerHost(0xB, _pki.Manager(Now));
@@ -118,7 +117,7 @@ public sealed class PeerTransportTests
         await _a.SendUntilReceivedAsync(moved, ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Memory_for_a_stalled_peer_is_bounded_by_the_queue(CancellationToken ct)
     {
         var blocked = new TaskCompletionSource();
@@ -134,7 +133,7 @@ public sealed class PeerTransportTests
         Assert.That((await NextAsync<Message.Forward>(ct)).Command.Length, Is.EqualTo(payload.Length));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task The_format_of_a_peer_is_known_while_connected_and_may_change(CancellationToken ct)
     {
         foreach (var format in new[] { 5, 4 })
@@ -169,14 +168,14 @@ public sealed class PeerTransportTests
         Assert.That(RecordSerializer.Deserialize<PeerHello>(new byte[] { 0x95, 1, 2, 3, 0, 0xa0 }).Format, Is.EqualTo(4));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Another_incarnation_is_refused(CancellationToken ct)
     {
         _b.Status = _b.Status with { Membership = new Membership { Incarnation = 8 } };
         await ExpectRefusalAsync("another incarnation of the cluster", ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_removed_member_is_rejected_and_its_open_stream_ends(CancellationToken ct)
     {
         _a.Follow(_b);
@@ -188,7 +187,7 @@ public sealed class PeerTransportTests
         await _a.UntilLinkAsync(_b, link => link.Problem.Contains("was removed from the Raft group", StringComparison.Ordinal), ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_removed_member_can_send_a_last_append_reply_on_an_open_stream(CancellationToken ct)
     {
         _a.Follow(_b);
@@ -198,7 +197,7 @@ public sealed class PeerTransportTests
         Assert.That((await NextAsync<Message.AppendReply>(ct)).ReadRound, Is.EqualTo(9));
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_member_with_an_uncommitted_removal_still_needs_its_own_certificate(CancellationToken ct)
     {
         var members = new Membership { Incarnation = 7, Members = [_a.AsMember] };
@@ -211,14 +210,14 @@ public sealed class PeerTransportTests
         await impostor.UntilLinkAsync(_b, link => link.Problem.Contains("but the certificate belongs to node", StringComparison.Ordinal), ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_stream_addressed_to_another_member_is_rejected(CancellationToken ct)
     {
         _b.Status = _b.Status with { Self = new MemberId(0xBB) };
         await ExpectRefusalAsync("this is member bb, not b", ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task The_certificate_must_be_that_of_the_member_s_node(CancellationToken ct)
     {
         var impostor = new Member(_a.Id, "another-node", "", true);
@@ -226,14 +225,14 @@ public sealed class PeerTransportTests
         await ExpectRefusalAsync("but the certificate belongs to node", ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_host_that_is_not_in_Raft_yet_responds_not_ready(CancellationToken ct)
     {
         _b.Receiver = null;
         await ExpectRefusalAsync("not ready yet", ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_worker_is_refused(CancellationToken ct)
     {
         await using var worker = new PeerHost(0xC, _pki.Node(NodeRole.Worker, Now));
@@ -242,7 +241,7 @@ public sealed class PeerTransportTests
         await worker.UntilLinkAsync(_b, link => link.Problem.Contains("only managers", StringComparison.Ordinal), ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_demoted_manager_is_rejected_and_its_open_stream_ends(CancellationToken ct)
     {
         _a.Follow(_b);
@@ -254,7 +253,7 @@ public sealed class PeerTransportTests
         await _a.UntilLinkAsync(_b, link => link.Problem.Contains("but is not a manager", StringComparison.Ordinal), ct);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task A_peer_that_has_left_still_receives_the_last_messages(CancellationToken ct)
     {
         _a.Follow(_b);

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Runtime.Docker;
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
 /// <summary>Real files, which the tests write and rotate as the engine does.</summary>
-[TestFixture, CancelAfter(120_000)]
+[TestFixture]
 public sealed class JsonLogFollowerTests
 {
     private const string Gap = "System:lines may be missing: the log was rotated before it was read";
@@ -37,7 +37,7 @@ public sealed class JsonLogFollowerTests
         _directory.Dispose();
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task Messages_become_lines_of_their_streams(CancellationToken ct)
     {
         await File.WriteAllTextAsync(Log, """
@@ -55,7 +55,7 @@ public sealed class JsonLogFollowerTests
         Assert.That(lines[^1].Timestamp, Is.EqualTo(Start.AddTicks(31_234_567)));
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task A_quiet_log_is_read_again_after_a_write_a_rotation_and_the_containers_end(CancellationToken ct)
     {
         await using var lines = Follow(ct).GetAsyncEnumerator(ct);
@@ -74,7 +74,7 @@ public sealed class JsonLogFollowerTests
         Assert.That(await end, Is.False);
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task A_watch_completes_at_the_next_write(CancellationToken ct)
     {
         using var file = File.OpenHandle(Log, share: FileShare.ReadWrite);
@@ -87,6 +87,7 @@ public sealed class JsonLogFollowerTests
 
     [TestCase(2, "0 1 2 3")]
     [TestCase(4, $"0 1 {Gap} 3 4 5")]
+    [CancelAfter(120_000)]
     public async Task Files_that_are_deleted_unread_are_a_gap(int rotations, string expected, CancellationToken ct)
     {
         Write(0);
@@ -110,6 +111,7 @@ public sealed class JsonLogFollowerTests
 
     [TestCase(1, "0 1")]
     [TestCase(3, $"{Gap} 1 2 3")]
+    [CancelAfter(120_000)]
     public async Task A_rotation_before_the_first_read_is_a_gap(int rotations, string expected, CancellationToken ct)
     {
         Write(0);
@@ -122,7 +124,7 @@ public sealed class JsonLogFollowerTests
         Assert.That(string.Join(' ', await Follow(ct).Select(Text).ToListAsync(ct)), Is.EqualTo(expected));
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task A_start_time_is_found_in_any_file([Values(0, 1, 9_999, 10_000, 17_000, 29_999)] int first, CancellationToken ct)
     {
         for (var file = 0; file < Files; file++)
@@ -137,7 +139,7 @@ public sealed class JsonLogFollowerTests
             Is.EqualTo(Enumerable.Range(first, 30_000 - first).Select(number => $"{number}")));
     }
 
-    [Test]
+    [Test, CancelAfter(120_000)]
     public async Task Damaged_bytes_never_hide_the_next_intact_line([Range(1, 20)] int seed, CancellationToken ct)
     {
         Write(0, count: 20);

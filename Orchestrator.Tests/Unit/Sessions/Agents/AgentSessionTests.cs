@@ -5,7 +5,6 @@ using Orchestrator.Tests.Support.Sessions.Agents;
 namespace Orchestrator.Tests.Unit.Sessions.Agents;
 
 [TestFixture]
-[CancelAfter(60_000)]
 internal sealed class AgentSessionTests
 {
     private AgentRig _rig = null!;
@@ -65,7 +64,7 @@ internal sealed class AgentSessionTests
         await session.HearAsync(Assignments.Id(1), TaskState.Shutdown);
     }
 
-    [Test]
+    [Test, CancelAfter(60_000)]
     public async Task Tasks_end_with_the_host_but_not_with_the_daemon(CancellationToken ct)
     {
         var session = await ConnectAsync();

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 namespace Orchestrator.Tests.Unit.Sessions.Agents;
 
 [TestFixture]
-[CancelAfter(60_000)]
 internal sealed class LeaderHintTests
 {
     private AgentRig _rig = null!;

@@ -7,7 +7,6 @@ namespace Orchestrator.Tests.Unit.Sessions.Agents;
 
 /// <summary>An agent learns of a new leader from other managers, long before pings to the old one time out.</summary>
 [TestFixture]
-[CancelAfter(60_000)]
 internal sealed class LeaderWatchTests
 {
     private const ulong Term = 5;
