@@ -93,10 +93,10 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
     {
         var reason = _strangers.ContainsKey(_stated[0]) ? "is in another cluster" : "was unavailable";
         if (host != _stated[0])
-            await cli.Error.WriteLineAsync($"Warning: using {host} instead of {_stated[0]}, which {reason}.");
+            cli.Error.WriteLine($"Warning: using {host} instead of {_stated[0]}, which {reason}.");
         if (choice == HostChoice.HealthyManager && _strangers.TryGetValue(host, out var stranger))
         {
-            await cli.Error.WriteLineAsync($"Warning: {host} is now in another cluster, which the context follows.");
+            cli.Error.WriteLine($"Warning: {host} is now in another cluster, which the context follows.");
             using var api = new ApiClient(stranger.Host, cli.Clock);
             await LearnAsync(api, host, stranger.Info, ct);
         }

@@ -28,11 +28,11 @@ internal sealed class LogRecords
             if (frame.Stream == ReceivedStream.Gap)
             {
                 await cli.Out.FlushAsync(ct);
-                await cli.Error.WriteLineAsync($"Warning: {Encoding.UTF8.GetString(frame.Text.Span)}");
+                cli.Error.WriteLine($"Warning: {Encoding.UTF8.GetString(frame.Text.Span)}");
                 continue;
             }
             var line = LogLineParser.Parse(frame.Text, withTime: true);
-            await cli.Out.WriteLineAsync(_render(ToJson(frame.Stream, line, await sources.GetAsync(line, ct))));
+            cli.Out.WriteLine(_render(ToJson(frame.Stream, line, await sources.GetAsync(line, ct))));
             if (flush)
                 await cli.Out.FlushAsync(ct);
         }

@@ -120,7 +120,7 @@ internal static class DaemonCommand
         }
         catch (OptionException exception)
         {
-            await Console.Error.WriteLineAsync($"Error: {exception.Message}");
+            Console.Error.WriteLine($"Error: {exception.Message}");
             return ExitCode.Usage;
         }
         var levels = new LogLevels(options.LogLevel);

@@ -47,7 +47,7 @@ public static class SampleWeb
         listener.Bind(new IPEndPoint(IPAddress.IPv6Any, port));
         listener.Listen(512);
         var bound = ((IPEndPoint)listener.LocalEndPoint!).Port;
-        await output.WriteLineAsync($"listening on http://0.0.0.0:{bound}");
+        output.WriteLine($"listening on http://0.0.0.0:{bound}");
         await output.FlushAsync(ct);
 
         using var connectionLimit = new SemaphoreSlim(MaxConnections);

@@ -90,9 +90,9 @@ internal static class EventsCommand
                 if (isGap && (string.IsNullOrEmpty(_format) || _filters is not null))
                     continue; // the daemon reports a gap even if the filters exclude its event
                 if (string.IsNullOrEmpty(_format))
-                    await cli.Out.WriteLineAsync(Text(evt));
+                    cli.Out.WriteLine(Text(evt));
                 else if (_format == "json")
-                    await cli.Out.WriteLineAsync(line);
+                    cli.Out.WriteLine(line);
                 else
                     SingleView.Write(cli.Out, document.Json, document.Schema, _format);
                 await cli.Out.FlushAsync(ct);

@@ -214,7 +214,7 @@ internal sealed class HostReboot(Invocation cluster, Machine machine, RebootPlan
     private Task<T> RetryAsync<T>(Func<Task<T>> request, CancellationToken ct) =>
         Poller.RetryAsync(Clock, machine.Report, request, ct);
 
-    private Task SaveAsync(RebootRecord record, CancellationToken ct) => machine.Shell.RunAsync(
+    private Task<string> SaveAsync(RebootRecord record, CancellationToken ct) => machine.Shell.RunAsync(
         "record the progress", ["record_reboot", (record with { At = cluster.Now }).Format()], ct);
 
     private string DrainHint(RebootRecord record) => record.Availability == NodeDrain.Availability

@@ -30,9 +30,9 @@ internal static class PortForwardCommand
             foreach (var (local, _) in ports)
                 listeners.Add(Listen(new IPEndPoint(address, local)));
             if (!IPAddress.IsLoopback(address))
-                await cli.Error.WriteLineAsync($"Warning: every host that reaches {address} can use these ports");
+                cli.Error.WriteLine($"Warning: every host that reaches {address} can use these ports");
             for (var i = 0; i < ports.Count; i++)
-                await cli.Out.WriteLineAsync(
+                cli.Out.WriteLine(
                     $"Forwarding {listeners[i].Address} to port {ports[i].Remote} of {task.Name}");
             await cli.Out.FlushAsync(ct);
             Task[] loops =
@@ -95,7 +95,7 @@ internal static class PortForwardCommand
         catch (Exception e) when (e is CliException or IOException or SocketException or OperationCanceledException)
         {
             if (!ct.IsCancellationRequested)
-                await cli.Error.WriteLineAsync($"Warning: a connection to port {port} failed: {e.Message}");
+                cli.Error.WriteLine($"Warning: a connection to port {port} failed: {e.Message}");
         }
     }
 }

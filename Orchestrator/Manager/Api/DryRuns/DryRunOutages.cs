@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Orchestrator.Control.Nodes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.DryRuns;

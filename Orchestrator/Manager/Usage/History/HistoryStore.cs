@@ -45,8 +45,8 @@ internal sealed partial class HistoryStore(string directory, TimeProvider time, 
     /// <param name="rows">sorted by key; their checksums are set in place</param>
     public void Append(HistoryTier tier, long start, Span<HistoryRow> rows)
     {
-        foreach (ref var row in rows)
-            row = row.WithChecksum(start);
+        for (var i = 0; i < rows.Length; i++)
+            rows[i] = rows[i].WithChecksum(start);
         lock (_writing)
         {
             if (_isDisposed || rows.IsEmpty || start < 0 || Has(tier, start))
