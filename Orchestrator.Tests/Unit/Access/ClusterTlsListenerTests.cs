@@ -100,6 +100,13 @@ public sealed class ClusterTlsListenerTests : IDisposable
     }
 
     [Test]
+    public async Task A_service_cannot_publish_the_port_for_TCP([Values("tcp", "udp")] string protocol)
+    {
+        var outcome = await RunAsync($"service create -d --no-resolve-image --name web -p {await ListenAsync()}:80/{protocol} app");
+        Assert.That((outcome.ExitCode != 0, outcome.Error.Contains("in use by the API")), Is.EqualTo((protocol == "tcp", protocol == "tcp")), outcome.Error);
+    }
+
+    [Test]
     public async Task A_manager_that_cannot_listen_keeps_its_port_reports_it_and_retries()
     {
         var former = await ListenAsync();

@@ -52,6 +52,19 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_migration_that_has_not_completed_yet_is_a_difference([Values] bool hasCompletedBefore)
+    {
+        var shop = File(1, "old", "swarmnet.run: every-release");
+        if (hasCompletedBefore)
+            await _rig.DeployAsync(shop);
+        _rig.Slow.Add("1");
+        await _rig.DeployAsync(shop);
+        var diff = await _rig.RunAsync(Diff, shop);
+        Assert.That(diff.ExitCode, Is.EqualTo(hasCompletedBefore ? ExitCode.Ok : ExitCode.Changes), diff.Out + diff.Error);
+        Assert.That(hasCompletedBefore ? diff.Error : diff.Out, Does.Contain("shop_migrate would continue"));
+    }
+
+    [Test]
     public async Task A_run_in_every_release_is_no_difference_unless_one_is_due(
         [Values("completed", "failed", "missing", "restored", "changed")] string state, [Values] bool mayOnlyPlan)
     {

@@ -124,6 +124,19 @@ public sealed class DetachedCommandTests
     }
 
     [Test]
+    public async Task A_stack_is_removed_only_after_its_command_has_ended()
+    {
+        await _shop.SucceedAsync("stack deploy -d --resolve-image never shop", "services: {app: {image: app}, cache: {image: app}}");
+        await _shop.SucceedAsync("exec --new -d shop_app backfill");
+        var refused = await _shop.RunAsync("stack rm -d shop");
+        Assert.That((refused.ExitCode, refused.Out, State.Services.Values.Count()), Is.EqualTo((ExitCode.Conflict, "", 3)));
+        Assert.That(refused.Error, Does.Contain($"swarmnet service rm {Job.Spec.Name}"));
+        Finish();
+        await _shop.RunAsync("stack rm -d shop");
+        Assert.That(State.Services, Is.Empty);
+    }
+
+    [Test]
     public async Task A_running_job_outlives_its_service_and_expires_a_week_after_its_end()
     {
         await StartBackfillAsync();

@@ -45,7 +45,8 @@ internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
         {
             Reason = errors.Contains(SanitizedText.Of(slot.Reason))
                 ? ""
-                : Without(errors, slot.Reason).Replace(" times, last", " times", StringComparison.Ordinal),
+                : Without(errors, slot.Reason).Replace(" times, last", " times", StringComparison.Ordinal)
+                    .Replace(" UTC; last", " UTC", StringComparison.Ordinal),
         });
         return new(
             service.State with { UpdateMessage = Without(errors, service.State.UpdateMessage) },

@@ -35,9 +35,10 @@ public sealed record NamespacePlanDto
     public bool HasChanges() => OneShots.Any(verdict => verdict.Action == OneShotVerdictDto.Run)
         || Changes.Any(change => change.IsChange());
 
-    /// <summary>Whether the cluster differs from the document. A run that every deployment repeats is no difference.
-    /// </summary>
-    public bool Differs() => OneShots.Any(verdict => verdict is { Action: OneShotVerdictDto.Run, Routine: false })
+    /// <summary>Whether the cluster differs from the document. A one-shot differs until it has completed, but a run
+    /// that only repeats a completed one is no difference.</summary>
+    public bool Differs() =>
+        OneShots.Any(one => one is { Action: OneShotVerdictDto.Run or OneShotVerdictDto.Continue, Routine: false })
         || Changes.Any(change => change.IsChange());
 }
 

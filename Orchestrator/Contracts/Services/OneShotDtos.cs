@@ -51,7 +51,7 @@ public sealed record OneShotVerdictDto
 
     public string Reason { get; set; } = "";
 
-    /// <summary>Every deployment repeats it, and its last run has completed with the same inputs.</summary>
+    /// <summary>The run only repeats the last one, which has completed with the same inputs.</summary>
     public bool Routine { get; set; }
 }
 

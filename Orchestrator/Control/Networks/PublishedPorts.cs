@@ -143,6 +143,8 @@ public static class PublishedPorts
         PortProtocol.Udp when port.Published == state.Cluster?.Spec.DataPort => "for traffic between nodes",
         PortProtocol.Tcp when state.Nodes.Values.Any(node =>
             node.ManagerAddress.EndsWith($":{port.Published}", StringComparison.Ordinal)) => "by the managers",
+        PortProtocol.Tcp when state.Access is { TlsPort: > 0 } access && port.Published == access.TlsPort =>
+            "by the API",
         _ => null,
     };
 

@@ -20,8 +20,8 @@ public sealed record OneShotVerdict(Service Service, OneShotAction Action, strin
     /// <summary>For a rollback, whose services otherwise wait for no dependency.</summary>
     public bool HoldsDependents { get; init; }
 
-    /// <summary>Each deployment repeats the one-shot, and no run is due: the last one has completed with the same
-    /// inputs, and the data still has its effects.</summary>
+    /// <summary>The run is only a repetition, as in every deployment: the last one has completed with the same inputs,
+    /// and the data still has its effects.</summary>
     public bool IsRoutine { get; init; }
 }
 
@@ -99,7 +99,7 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         var request = RequestOfRelease();
         // A run that has not started yet will also see what this release changes around it.
         if (IsUnderWay() && !IsForced() && (request is null || !History!.HasStarted(History.UnderWay!)))
-            return Continue();
+            return Continue() with { IsRoutine = RepeatsCompletedRun() };
         if (LastRun is not { } last)
             return Run("it has not run yet");
         var due = _inputs.ChangeSince(last)
@@ -194,6 +194,10 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         || (!oneShot.Spec.Mode.IsJob && before.ReplicasOf(_old) < after.ReplicasOf(oneShot)));
 
     private bool IsUnderWay() => History?.UnderWay is { } run && _inputs.ChangeSince(run) is null;
+
+    private bool RepeatsCompletedRun() =>
+        Started.LastOrDefault(run => run.EndedAt is not null) is { Outcome: JobOutcome.Complete } last
+        && _inputs.ChangeSince(last) is null && new OneShotData(after, oneShot).LossSince(last) is null;
 
     private bool HasVersionOf(OneShotRun run) => _inputs.VersionChangeSince(run) is null;
 

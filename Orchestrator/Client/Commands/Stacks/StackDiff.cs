@@ -19,7 +19,7 @@ internal static class StackDiff
     {
         output ??= cli.Out;
         var differs = plan.Namespaces.Any(ns => ns.Differs());
-        var changed = plan.Namespaces.Where(ns => differs && ns.HasChanges()).ToList();
+        var changed = plan.Namespaces.Where(ns => differs && (ns.HasChanges() || ns.Differs())).ToList();
         foreach (var ns in plan.Namespaces)
             DeploymentOutput.WriteMessages(cliOf(ns), ns);
         foreach (var ns in changed)

@@ -10,7 +10,8 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class ServiceRemoval
 {
     /// <param name="name">a name, an id or a prefix of an id</param>
-    /// <exception cref="ApiException">the service is missing, is restoring a dump, or authenticates routes</exception>
+    /// <exception cref="ApiException">the service is missing, is restoring a dump or authenticates routes, or its stack
+    /// is removed while a detached command runs</exception>
     public static ImmutableArray<Change> Of(StateSnapshot state, string name, DateTimeOffset now)
     {
         var service = Lookups.Service(state, name);
@@ -20,6 +21,12 @@ internal static class ServiceRemoval
                     $"{VolumeLocks.ReasonOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
                     + "wait, or cancel the restore with swarmnet volume backup --cancel "
                     + EngineNames.Arguments(copy.Name), ErrorCodes.InUse);
+        // The command would lose the stack's other services, and keep its networks and secrets from being removed.
+        if (IsStackRemoval(service, name, service) && FeatureIndex.OneOffsOf(state, service.Id)
+            .FirstOrDefault(job => DetachedJobs.IsDetached(job.Spec) && !DetachedJobs.HasFinished(job)) is { } running)
+            throw ApiException.Conflict(
+                $"a detached command of service {service.Spec.Name} has not ended: wait, or stop it with swarmnet "
+                + $"service rm {running.Spec.Name}{Namespaces.Flag(running.Namespace)}", ErrorCodes.InUse);
         var names = new InUse(state).ServicesOf(service).Where(user => !IsStackRemoval(service, name, user))
             .Select(user => user.Namespace == service.Namespace ? user.Spec.Name : "services of other namespaces")
             .Distinct().Order(StringComparer.Ordinal).ToArray();
