@@ -190,7 +190,8 @@ internal sealed class LogsBenchmark
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(IdleSeconds));
         await timer.WaitForNextTickAsync(); // the warm-up
         var before = processes.Sum(ProcessUsage.CpuSeconds);
-        await timer.WaitForNextTickAsync();
+        for (var period = 0; period < 4; period++) // one garbage collection of the engine is 5 % of a period's CPU time
+            await timer.WaitForNextTickAsync();
         var usage = (processes.Sum(ProcessUsage.CpuSeconds) - before, processes.Sum(pid => ProcessUsage.Megabytes(pid, "Pss")));
         await meetAsync(1); // the end of one host would raise the other one's share of the pages
         return usage;
