@@ -94,14 +94,19 @@ internal sealed class LostHostPageTests
         await Expect(page.GetByRole(AriaRole.List, new() { Name = "Log", Exact = true })).ToHaveCountAsync(0);
     }
 
+    /// <remarks>The cancelled replacement of pinned has an event only if it was assigned first, so web gets one too.</remarks>
     [Test]
-    public async Task The_event_of_a_cancelled_replacement_has_its_own_task_ID()
+    public async Task The_events_of_a_task_and_of_its_replacement_have_their_own_task_IDs()
     {
         var rows = (await OpenAsync("events?kind=task&filter=pinned")).GetByRole(AriaRole.Row);
         await Expect(rows.Filter(new() { HasText = "task running" })).ToContainTextAsync(_pinnedTask[..12]);
-        var shutdown = rows.Filter(new() { HasText = "task shutdown" });
-        await Expect(shutdown).ToContainTextAsync(new Regex(@"pinned\.1 \w{12}.*reason="));
-        await Expect(shutdown).Not.ToContainTextAsync(_pinnedTask[..12]);
+        await Expect(rows.Filter(new() { HasText = "task shutdown" }).Filter(new() { HasText = _pinnedTask[..12] })).ToHaveCountAsync(0);
+
+        var replaced = await RunAsync("service ps -q web");
+        await RunAsync("service update -q --force --update-monitor 1ms web");
+        rows = (await OpenAsync("events?kind=task&filter=web")).GetByRole(AriaRole.Row);
+        await Expect(rows.Filter(new() { HasText = "task shutdown" })).ToContainTextAsync(new Regex($@"web\.1 {replaced[..12]}.*reason="));
+        await Expect(rows.Filter(new() { HasText = "task running", HasNotText = replaced[..12] })).ToContainTextAsync(new Regex(@"web\.1 \w{12}"));
     }
 
     [Test]
@@ -129,6 +134,7 @@ internal sealed class LostHostPageTests
         await managers.FormAsync();
         var service = ServiceSpecs.Service("web", 2, "sleep", "6000");
         service["Labels"] = new JsonObject { ["com.docker.stack.namespace"] = "shop" };
+        service["TaskTemplate"]!["Placement"] = new JsonObject { ["MaxReplicas"] = 1 }; // the second node may not be ready yet
         await managers[0].Api.CreateAsync(service);
         await managers[0].Api.WaitRunningAsync("web", 2);
         var name = GroupReadings.Leader(await managers[0].Api.ReadAsync("/nodes"));
