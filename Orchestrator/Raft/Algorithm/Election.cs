@@ -3,7 +3,7 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>Decides when the library may campaign, and carries its requests for votes to the peers. The library's own
 /// timer cannot be shortened for a lost leader or a transfer, nor extended for a busy leader.</summary>
 /// <remarks>A leader is "busy" if its heartbeat is late but its host still acknowledges TCP data. Followers give
-/// it a grace period before they campaign, and meanwhile probe it with ReadIndex requests.</remarks>
+/// it the timer's grace period before they campaign, and meanwhile probe it with ReadIndex requests.</remarks>
 internal sealed class Election(RaftState state)
 {
     /// <summary>The ID of a ReadIndex request that only probes a late leader. Every version responds to it.</summary>

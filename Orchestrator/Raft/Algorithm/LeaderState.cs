@@ -228,7 +228,8 @@ internal sealed class LeaderState
     private bool IsNewAndOfThisTerm(ulong index) => index > _state.Commit && _state.Log.TermAt(index) == _state.Term;
 
     /// <summary>The library's index is capped. It is the median of the members that have replied, which in a group of
-    /// five can be an index that only two have. It also counts the leader before its write is durable.</summary>
+    /// five can be an index that only two have. It also counts the leader before its write is durable, and a peer as
+    /// soon as the entries are in its pipeline.</summary>
     private void Commit()
     {
         var quorumIndex = Math.Min(_libraryCommit, DurableOnQuorum);
@@ -248,7 +249,7 @@ internal sealed class LeaderState
     /// <summary>Each member of a quorum has stored the next entry to commit, or is waiting to be sent it.</summary>
     private bool CouldCommit() => NextCommit <= _state.Log.Last.Index && _table.QuorumValue(
         _state.Log.Durable >= NextCommit ? 1UL : 0,
-        peer => peer.Match >= NextCommit || _replication.NeedsRound(peer) ? 1UL : 0) == 1;
+        peer => peer.Match >= NextCommit || (peer.InFlight is null && _replication.NeedsRound(peer)) ? 1UL : 0) == 1;
 
     /// <summary>Sends the final commit index, transfers leadership to the best voter, and steps down.</summary>
     private void TransferAndStepDown(StepDownCause cause)

@@ -75,7 +75,7 @@ internal sealed class RaftCore
     public void Tick() => Tick(static _ => false);
 
     /// <param name="isHostUp">whether a peer's kernel still acknowledges packets. A silent peer is then only busy, and
-    /// gets <see cref="RaftOptions.GraceTicks"/> more. This does not affect safety.</param>
+    /// gets up to <see cref="RaftOptions.GraceTicks"/> more. This does not affect safety.</param>
     public void Tick(Predicate<MemberId> isHostUp)
     {
         if (_state.LostData is not null)

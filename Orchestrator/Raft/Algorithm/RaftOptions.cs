@@ -14,9 +14,9 @@ internal sealed record RaftOptions
     /// <summary>The minimum election timeout. The actual timeout is random and less than twice this.</summary>
     public int ElectionTicks { get; init; } = 20;
 
-    /// <summary>How much longer a member waits for a peer that is silent but whose host is up, and for its own disk
-    /// while the followers' disks are faster. A replacement for a hung leader must still be elected before the leases
-    /// of exclusive tasks expire.</summary>
+    /// <summary>How much longer a member waits at most for a peer that is silent but whose host is up, and for its own
+    /// disk while the followers' disks are faster. A replacement for a hung leader must still be elected before the
+    /// leases of exclusive tasks expire.</summary>
     public int GraceTicks => 3 * ElectionTicks;
 
     /// <summary>A member that stores nothing for this long, although it has something to store, is reported as stalled.
@@ -34,6 +34,12 @@ internal sealed record RaftOptions
 
     public int MaxAppendEntries { get; init; } = 4096;
 
+    /// <summary>No append follows while this many bytes to a peer are unacknowledged.</summary>
+    public long MaxInFlightBytes => 4L * MaxAppendBytes;
+
+    /// <summary>The same limit in entries.</summary>
+    public int MaxInFlightEntries { get; init; } = 512;
+
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
     public int SnapshotChunkBytes { get; init; } = 1024 * 1024;
@@ -48,6 +54,7 @@ internal sealed record RaftOptions
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxEntryBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxAppendBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxAppendEntries);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxInFlightEntries);
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxUncommittedBytes, MaxEntryBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SnapshotChunkBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxPendingReads);

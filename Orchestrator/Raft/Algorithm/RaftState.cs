@@ -97,6 +97,8 @@ internal sealed class RaftState
     /// <summary>Called on each message from this term's leader.</summary>
     public void BecomeFollower(MemberId leader)
     {
+        if (Leader == leader)
+            Timer.RecordDelay();
         SetRole(RaftRole.Follower);
         SetLeader(leader);
         Timer.Restart();

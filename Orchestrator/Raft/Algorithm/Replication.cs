@@ -1,8 +1,10 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>Carries the library's requests to the voters as peer messages, and answers them from the replies.</summary>
-/// <remarks>The library replicates in rounds, each of which waits for disks. Heartbeats, reads and the commit index
-/// must not, so they are sent from here. So are the entries for learners, which the library does not know.</remarks>
+/// <remarks>The library replicates in rounds, one at a time. A round that waited for replies would add its round trip
+/// to the next entries, so those in a pipeline count as replicated once they are sent. <see cref="LeaderState"/> still
+/// commits only what a quorum has flushed. Heartbeats, reads and the commit index must not wait for a round, so they
+/// are sent from here. So are the entries for learners, which the library does not know.</remarks>
 internal sealed class Replication(RaftState state, ProgressTable table)
 {
     private static readonly AppendOutcome Replicated = new(AppendResult.Replicated);
@@ -60,6 +62,8 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         Action<AppendOutcome> answer)
     {
         var outcome = TrySend(progress, previous, entries);
+        if (progress.InFlight is { } sent && outcome == Replicated && !progress.IsSilent)
+            sent.IsReported |= previous.Index + (ulong)entries.Length == sent.End.Index;
         IsRoundDue |= outcome is not null && NeedsRound(progress);
         if (progress.IsSilent)
             answer(Unreachable);
@@ -93,53 +97,70 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         var hasAdvanced = progress.Acknowledge(reply.Match.Index);
         var awaited = progress.NeedsSnapshot ? state.Log.Base.Index : progress.InFlight?.End.Index;
         if (progress.Match >= awaited)
+        {
+            progress.IsPipelining = !progress.NeedsSnapshot;
             Continue(progress, progress.Match + 1, Replicated);
+        }
+        else
+            IsRoundDue |= hasAdvanced && NeedsRound(progress); // the pipeline has room again
         return hasAdvanced;
     }
 
     public void OnReply(ReplicationProgress progress, Message.SnapshotReply reply)
     {
         if (progress.NeedsSnapshot && reply.Installed)
+        {
+            progress.IsPipelining = false;
             Continue(progress, Math.Min(reply.Position.Index, state.Log.Last.Index) + 1, Pending);
+        }
         else
             SnapshotSender.OnChunkStored(progress, reply);
     }
 
     private bool IsReadyForEntries(ReplicationProgress progress) =>
-        progress is { InFlight: null, NeedsSnapshot: false } && progress.Next <= state.Log.Last.Index;
+        progress.NextToSend <= state.Log.Last.Index && MaySend(progress);
+
+    /// <summary>The limits bound the memory of a peer whose disk is slow, and of its send queue.</summary>
+    private bool MaySend(ReplicationProgress progress) => !progress.NeedsSnapshot && (progress.InFlight is not { } sent
+        || (progress.IsPipelining && progress.Match >= state.Log.Base.Index
+            && sent.End.Index - progress.Match < (ulong)state.Options.MaxInFlightEntries
+            && state.Log.SizeBetween(progress.Match, sent.End.Index) < state.Options.MaxInFlightBytes));
 
     /// <summary>The library learns nothing about a silent peer, so further rounds would repeat without end.</summary>
     public bool NeedsRound(ReplicationProgress progress) =>
         !progress.IsSilent && IsReadyForEntries(progress) && state.Members.Effective.IsVoter(progress.Id);
 
-    /// <returns>null if the entries were sent, so that the peer's reply decides</returns>
+    /// <returns>null if the entries were sent as a probe, so that the peer's reply decides</returns>
     private AppendOutcome? TrySend(ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries)
     {
-        if (previous.Index + (ulong)entries.Length <= progress.Match)
+        var replicated = progress.IsPipelining ? progress.NextToSend - 1 : progress.Match;
+        if (previous.Index + (ulong)entries.Length <= replicated)
             return Replicated;
-        if (progress.InFlight is not null || progress.NeedsSnapshot)
+        if (!MaySend(progress))
             return Pending;
-        if (previous.Index >= progress.Next)
-            return new(AppendResult.Rejected, progress.Next - 1);
-        if (previous.Index < progress.Match) // the acknowledgement came after the library had stopped waiting
+        if (previous.Index >= progress.NextToSend)
+            return new(AppendResult.Rejected, progress.NextToSend - 1);
+        if (previous.Index < replicated) // the library had stopped waiting for the first entries
         {
-            var known = (int)(progress.Match - previous.Index);
+            var known = (int)(replicated - previous.Index);
             (previous, entries) = (entries[known - 1].Position, entries[known..]);
         }
         SendEntries(progress, previous, entries);
-        return null;
+        return progress.IsPipelining ? Replicated : null;
     }
 
     private void SendToLearner(ReplicationProgress progress)
     {
-        progress.NeedsSnapshot = progress.Next <= state.Log.Base.Index;
+        var next = progress.NextToSend;
+        progress.NeedsSnapshot = next <= state.Log.Base.Index;
         if (!progress.NeedsSnapshot)
-            SendEntries(progress, state.Log.PositionAt(progress.Next - 1), state.NextBatch(progress.Next));
+            SendEntries(progress, state.Log.PositionAt(next - 1), state.NextBatch(next));
     }
 
     private void SendEntries(ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries)
     {
-        progress.InFlight = new SentAppend(previous.Index, entries.IsEmpty ? previous : entries[^1].Position);
+        var sent = progress.InFlight ??= new SentEntries(previous.Index);
+        (sent.End, sent.IsReported) = (entries.IsEmpty ? previous : entries[^1].Position, false);
         Send(progress, previous, entries);
     }
 
@@ -174,9 +195,11 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     private void OnRejection(ReplicationProgress progress, Message.AppendReply reply)
     {
         var previous = progress.InFlight?.Previous ?? progress.Next - 1;
-        var isCurrent = reply.Rejected == previous || reply.Rejected == progress.InFlight?.End.Index;
+        var isCurrent = reply.Rejected == previous || reply.Rejected == progress.InFlight?.End.Index
+            || (progress.IsPipelining && reply.Rejected < progress.NextToSend);
         if (!isCurrent || reply.Rejected <= progress.Match || progress.NeedsSnapshot)
             return;
+        progress.IsPipelining = false; // also makes the rejections of the following appends stale
         var hint = reply.Match with { Index = Math.Min(reply.Match.Index, reply.Rejected - 1) };
         var shared = Math.Max(state.Log.FindConflict(hint), progress.Match);
         // If the logs match before the append, it was only lost, and the library must not go further back.
@@ -185,7 +208,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
 
     private void Continue(ReplicationProgress progress, ulong next, AppendOutcome outcome)
     {
-        var isAnswered = progress.InFlight?.TryAnswer(outcome) == true;
+        var isAnswered = progress.InFlight is { } sent && (sent.TryAnswer(outcome) || sent.IsReported);
         progress.InFlight = null;
         progress.ContinueAt(next);
         IsRoundDue |= state.Members.Effective.IsVoter(progress.Id) && (!isAnswered || IsReadyForEntries(progress));

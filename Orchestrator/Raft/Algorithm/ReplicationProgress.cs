@@ -12,8 +12,15 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     /// <summary>The first entry that the peer lacks, judging by its replies.</summary>
     public ulong Next { get; private set; } = next;
 
-    /// <summary>The one append whose entries are not acknowledged yet.</summary>
-    public SentAppend? InFlight { get; set; }
+    /// <summary>The entries that are sent, but not acknowledged yet.</summary>
+    public SentEntries? InFlight { get; set; }
+
+    /// <summary>The first entry that has not been sent.</summary>
+    public ulong NextToSend => InFlight?.End.Index + 1 ?? Next;
+
+    /// <summary>The peer accepts appends, so each follows without waiting for the reply to the last one. Otherwise the
+    /// leader probes for the end of the shared log, with one append at a time.</summary>
+    public bool IsPipelining { get; set; }
 
     /// <summary>The peer's next entry has been compacted.</summary>
     public bool NeedsSnapshot { get; set; }
@@ -72,15 +79,18 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public void ContinueAt(ulong index) => (Next, NeedsSnapshot, Cursor) = (Math.Max(index, Match + 1), false, null);
 }
 
-/// <param name="previous">the index before its entries</param>
-/// <param name="end">its last entry</param>
-internal sealed class SentAppend(ulong previous, LogPosition end)
+/// <summary>The entries of one probe, or of consecutive appends in a pipeline.</summary>
+/// <param name="previous">the index before the first entry</param>
+internal sealed class SentEntries(ulong previous)
 {
     private Action<AppendOutcome>? _answer;
 
     public ulong Previous => previous;
 
-    public LogPosition End => end;
+    public LogPosition End { get; set; }
+
+    /// <summary>The library already counts these entries as replicated.</summary>
+    public bool IsReported { get; set; }
 
     public int Age { get; set; }
 
@@ -88,7 +98,7 @@ internal sealed class SentAppend(ulong previous, LogPosition end)
 
     public void Await(Action<AppendOutcome> answer) => _answer = answer;
 
-    /// <returns>false if the library does not wait for this append</returns>
+    /// <returns>false if the library does not wait for these entries</returns>
     public bool TryAnswer(AppendOutcome outcome)
     {
         var answer = _answer;
@@ -104,6 +114,7 @@ internal readonly record struct AppendOutcome(AppendResult Result, ulong LastInd
 
 internal enum AppendResult
 {
+    /// <summary>The peer has the entries, or they are in its pipeline.</summary>
     Replicated,
 
     Rejected,

@@ -20,12 +20,33 @@ public sealed class BusyMemberTests
     [Test]
     public void A_follower_waits_for_a_busy_leader_but_not_for_ever()
     {
+        DelayOneHeartbeat();
+
         Assert.That(TicksUntilPreVote(isHostUp: _ => true), Is.InRange(4 * Timeout, 5 * Timeout));
+    }
+
+    [Test]
+    public void A_leader_that_freezes_after_punctual_heartbeats_gets_no_grace()
+    {
+        _group.TickAll(5 * Timeout);
+
+        Assert.That(TicksUntilPreVote(isHostUp: _ => true), Is.InRange(Timeout - 2, 2 * Timeout));
+    }
+
+    [Test]
+    public void The_grace_period_shrinks_while_heartbeats_are_punctual()
+    {
+        DelayOneHeartbeat();
+        _group.TickAll(3 * Timeout * 2 * Timeout);
+
+        Assert.That(TicksUntilPreVote(isHostUp: _ => true), Is.InRange(Timeout - 2, 2 * Timeout));
     }
 
     [Test]
     public void A_follower_campaigns_on_time_if_the_host_does_not_acknowledge_its_probe()
     {
+        DelayOneHeartbeat();
+
         var ticks = TicksUntilPreVote(isHostUp: _ => !_group.Wire.Exists(message => message is Message.ReadIndex));
 
         Assert.That(ticks, Is.InRange(Timeout, 2 * Timeout));
@@ -34,6 +55,7 @@ public sealed class BusyMemberTests
     [Test]
     public void A_leader_that_has_stepped_down_gets_no_grace()
     {
+        DelayOneHeartbeat();
         _group.Tick(1, Timeout);
         _group.Drop();
 
@@ -77,6 +99,13 @@ public sealed class BusyMemberTests
 
         Assert.That(_group[1].Core.LastStepDown, Is.EqualTo(StepDownCause.SlowDisk));
         Assert.That(_group.Members.Single(member => member.Core.Role == RaftRole.Leader).Id, Is.Not.EqualTo(1));
+    }
+
+    private void DelayOneHeartbeat()
+    {
+        _group.Tick(2, Timeout - 2);
+        _group.Tick(1, 2);
+        _group.Settle();
     }
 
     private int TicksUntilPreVote(Predicate<MemberId> isHostUp, Action? between = null)

@@ -105,11 +105,46 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void An_unresponsive_member_gets_one_append()
+    public void Appends_do_not_wait_for_replies_and_commit_as_they_are_acknowledged()
+    {
+        var one = new One().Leads();
+        one.Acknowledged(1, Two);
+        for (var index = 2UL; index <= 4; index++)
+        {
+            one.Core.Propose(new byte[] { 1 });
+            Assert.That(EntriesTo(Two, one.Says()), Is.EqualTo(new[] { index }));
+            one.Flushes();
+        }
+        Assert.That(one.Core.CommitIndex, Is.EqualTo(1));
+        one.Acknowledged(3, Two);
+        Assert.That(one.Core.CommitIndex, Is.EqualTo(3));
+    }
+
+    [Test]
+    public void A_lost_append_is_sent_again_once_although_each_following_one_is_rejected()
     {
         var one = new One().Leads();
         one.Acknowledged(1, Two);
         one.Acknowledged(1, Three);
+        for (var count = 0; count < 4; count++)
+        {
+            one.Core.Propose(new byte[] { 1 });
+            one.Says();
+            one.Flushes();
+        }
+        var resent = new ulong[] { 2, 3, 4 }.SelectMany(previous => EntriesTo(Two, one.Hears(
+            new Message.AppendReply(Two, Self, 1, Accepted: false, new LogPosition(1, 1), 0) { Rejected = previous })));
+        Assert.That(resent.ToArray(), Is.EqualTo(new ulong[] { 2, 3, 4, 5 }));
+    }
+
+    [TestCase(true, 8)]
+    [TestCase(false, 0)]
+    public void An_unresponsive_member_gets_a_limited_number_of_entries(bool hasAcknowledged, int expected)
+    {
+        var one = new One(adjust: options => options with { MaxInFlightEntries = 8 }).Leads();
+        one.Acknowledged(1, Two);
+        if (hasAcknowledged)
+            one.Acknowledged(1, Three);
         var sent = 0;
         for (var index = 2UL; index < 50; index++)
         {
@@ -119,7 +154,7 @@ public sealed class LeaderRuleTests
             sent += one.Acknowledged(index, Two).OfType<Message.Append>().Count(append => append.To == Three);
         }
         Assert.That(one.Core.CommitIndex, Is.EqualTo(49), "the others go on");
-        Assert.That(sent, Is.EqualTo(1));
+        Assert.That(sent, Is.EqualTo(expected));
     }
 
     [Test]
@@ -242,4 +277,7 @@ public sealed class LeaderRuleTests
         one.Hears(new Message.ReadIndexReply(Two, Self, 1, 5, 9));
         Assert.That(one.Reads, Has.Count.EqualTo(1), "each once");
     }
+
+    private static IEnumerable<ulong> EntriesTo(MemberId member, IEnumerable<Message> messages) =>
+        messages.OfType<Message.Append>().Where(append => append.To == member).SelectMany(append => append.Entries).Select(entry => entry.Index);
 }

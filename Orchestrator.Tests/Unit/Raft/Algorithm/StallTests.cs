@@ -109,7 +109,7 @@ public sealed class StallTests
         _group.Settle();
 
         _group.TickAll(CommitTimeout - 1);
-        Assert.That((Leader.Id, Leader.State.Count), Is.EqualTo((1UL, 0)));
+        Assert.That((Leader.Id, Leader.State.Count), Is.EqualTo((1UL, wasSent ? 1 : 0)), "only what the library has sent");
         _group.TickAll();
         Assert.That(_group[1].Core.LastStepDown, Is.EqualTo(StepDownCause.StalledCommit));
 

@@ -8,10 +8,11 @@ internal sealed class Checker
     private readonly LeaderChecker _leaders;
     private readonly LogChecker _logs;
     private readonly DurabilityChecker _durability = new();
-    private readonly QueueChecker _queues = new();
+    private readonly QueueChecker _queues;
 
     public Checker(World world, Membership first)
     {
+        _queues = new QueueChecker(world.Profile.MaxInFlightEntries);
         History = new LinearizabilityChecker();
         Ledger = new Ledger(History, world.Users.Restore([]));
         var terms = new Terms();

@@ -46,6 +46,8 @@ internal sealed record Profile
 
     public int MaxAppendEntries { get; private init; }
 
+    public int MaxInFlightEntries => 2 * MaxAppendEntries;
+
     /// <summary>How long the faults last.</summary>
     public int SafetyTicks { get; private init; }
 

@@ -4,7 +4,8 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>Memory invariants: the queued and in-flight messages for each member are bounded.</summary>
-internal sealed class QueueChecker
+/// <param name="maxInFlight">the entries to a member after which no further append may follow without a reply</param>
+internal sealed class QueueChecker(int maxInFlight)
 {
     /// <summary>Messages to one member that a core may hold back while its disk hangs.</summary>
     private const int MaxHeld = 1024;
@@ -25,7 +26,7 @@ internal sealed class QueueChecker
         }
     }
 
-    /// <summary>A member gets further entries only after it has replied.</summary>
+    /// <summary>Once its pipeline is full, a member gets further entries only after it has replied.</summary>
     private void RequireWithinWindow(MemberProcess process, Message.Append append)
     {
         if (append.Entries.IsEmpty)
@@ -33,10 +34,10 @@ internal sealed class QueueChecker
         var windows = _windows.GetOrCreateValue(process);
         var heard = process.HeardCount(append.To);
         var window = windows.GetValueOrDefault(append.To);
-        var unanswered = window.Term == append.Term && window.Heard == heard ? window.Unanswered + 1 : 1;
-        SafetyViolation.Unless(unanswered == 1, "the window to a silent member closes",
-            () => $"{process.Member.Id} in term {append.Term} sent {unanswered} appends to {append.To}, which says nothing");
-        windows[append.To] = new Window(append.Term, heard, unanswered);
+        var unanswered = window.Term == append.Term && window.Heard == heard ? window.Unanswered : 0;
+        SafetyViolation.Unless(unanswered < maxInFlight, "the window to a silent member closes",
+            () => $"{process.Member.Id} in term {append.Term} sent more than {unanswered} entries to {append.To}, which says nothing");
+        windows[append.To] = new Window(append.Term, heard, unanswered + append.Entries.Length);
     }
 
     /// <param name="Heard">Messages and connection failures seen from the member at the time of counting.</param>

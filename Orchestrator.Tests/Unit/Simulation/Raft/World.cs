@@ -108,6 +108,7 @@ internal sealed class World
         MaxEntryBytes = MaxEntryBytes,
         MaxAppendBytes = 300,
         MaxAppendEntries = Profile.MaxAppendEntries,
+        MaxInFlightEntries = Profile.MaxInFlightEntries,
         MaxUncommittedBytes = 700,
         SnapshotChunkBytes = 24,
         MaxPendingReads = 2,
