@@ -12,12 +12,12 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
     /// <summary>Debian and systemd assign this id to no user, and it is below the ranges for user namespaces.</summary>
     internal const int User = 65529;
 
-    /// <summary>A 16 MB generation 0, no spinning of idle threads, and no thread switch after socket operations. A
+    /// <summary>An 8 MB generation 0, no spinning of idle threads, and no thread switch after socket operations. A
     /// larger malloc thread cache serves the many small allocations of OpenSSL's handshake.</summary>
     internal static readonly (string Name, string Value)[] RuntimeSettings =
     [
-        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "1000000"),
-        ("DOTNET_GCgen0MaxBudget", "1000000"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
+        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "800000"),
+        ("DOTNET_GCGen0MaxBudget", "800000"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
         ("MALLOC_ARENA_MAX", "2"), ("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1"),
         ("DOTNET_TieredPGO", "0"), ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
         ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=100"),

@@ -118,12 +118,13 @@ internal sealed class ProxyServer : IAsyncDisposable
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
                 var admission = kind == ListenerKind.Mesh ? _mesh : _gateway;
                 listen.Use(next => connection => admission.RunAsync(connection, kind, next));
+                listen.Use(next => connection => ClientOutput.ToSocketAsync(connection, next));
                 if (kind == ListenerKind.Https)
                     listen.UseHttps(new TlsHandshakeCallbackOptions
                     {
                         HandshakeTimeout = _limits.HeadersTimeout,
                         OnConnection = hello => ValueTask.FromResult(TlsOptionsFor(hello.ClientHelloInfo.ServerName)),
-                    });
+                    }).Use(next => connection => ClientOutput.ToTlsAsync(connection, next));
                 listen.Use(next => connection => http10.RunAsync(connection, next));
             });
     }

@@ -108,6 +108,4 @@ internal sealed class Http10Requests(ProxyLimits limits, TimeProvider time)
 
     private static bool StartsWith(ReadOnlySpan<byte> line, ReadOnlySpan<byte> name) =>
         line.Length >= name.Length && Ascii.EqualsIgnoreCase(line[..name.Length], name);
-
-    private sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }
