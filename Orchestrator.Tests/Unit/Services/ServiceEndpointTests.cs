@@ -119,6 +119,16 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
+    public async Task A_new_service_cannot_close_a_cycle_of_services_that_already_name_it()
+    {
+        await host.CreateServiceAsync("web");
+        await UpdateAsync("web", spec => spec["Labels"] = new JsonObject { ["swarmnet.volumes-from"] = "DB" });
+        var cycle = await host.PostAsync("/services/create",
+            """{"Name":"db","Labels":{"swarmnet.volumes-from":"web"},"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""");
+        Assert.That(cycle.Message, Does.EndWith("db → web → db"));
+    }
+
+    [Test]
     public async Task Explicit_empty_or_default_values_restart_no_task()
     {
         await host.CreateServiceAsync("web");

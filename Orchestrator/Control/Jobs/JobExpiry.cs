@@ -45,8 +45,7 @@ internal static class JobExpiry
             plan.RequeueAt(plan.Now + OneShots.PollInterval);
             return true;
         }
-        var awaitedJobs = plan.State.Services.Values.SelectMany(other => JobDependencies.AwaitedBy(plan.State, other));
-        if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !awaitedJobs.Any(awaited => awaited.Id == job.Id))
+        if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !JobDependencies.UpdatesAwaiting(plan.State, job).Any())
             return false;
         plan.RequeueAt(plan.Now + RetryInterval);
         return true;

@@ -3,7 +3,7 @@ using Orchestrator.Control.Gateway;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Finds the services that refer to a service, through the store's secondary index. Pure.</summary>
-internal static class Dependents
+public static class Dependents
 {
     /// <summary>The services, in any namespace, that wait for this service to start, share its network or volumes, or
     /// authenticate requests through it.</summary>

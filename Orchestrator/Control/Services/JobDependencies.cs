@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 
@@ -11,8 +12,19 @@ internal static class JobDependencies
     /// <summary>The jobs that the update still waits for. Only an update of the task template waits.</summary>
     public static IEnumerable<Service> AwaitedBy(StateSnapshot state, Service service) =>
         IsUpdatingTemplate(service) && ServiceOptions.DependsOn.IsSet(service.Spec)
-            ? RequiredBy(state, service).Where(job => OutcomeFor(state, job, service) != JobOutcome.Complete)
+            ? RequiredJobs.Of(state, service).Where(job => OutcomeFor(state, job, service) != JobOutcome.Complete)
             : [];
+
+    /// <summary>The services whose updates still wait for this job.</summary>
+    public static IEnumerable<Service> UpdatesAwaiting(StateSnapshot state, Service job)
+    {
+        var mayBeAwaited = Dependents.Of(state, job).Any(dependent => ServiceOptions.DependsOn.Of(dependent.Spec)
+            .Any(dependency => dependency.Condition == StartCondition.Completed));
+        return mayBeAwaited // most services are not, and the search visits the whole namespace
+            ? state.In(job.Namespace).Services.Values
+                .Where(service => service.Id != job.Id && AwaitedBy(state, service).Any(other => other.Id == job.Id))
+            : [];
+    }
 
     /// <summary>The job's outcome, as far as the dependent service's update is concerned.</summary>
     public static JobOutcome OutcomeFor(StateSnapshot state, Service job, Service dependent)
@@ -33,26 +45,6 @@ internal static class JobDependencies
     /// the job would hide that rollback, and its earlier version would then release the dependent.</summary>
     public static bool IsRolledBackUnderDependent(StateSnapshot state, Service job) => OneShots.DependentsOf(state, job)
         .Any(dependent => IsUpdatingTemplate(dependent) && WasRolledBackFor(state, job, dependent));
-
-    /// <summary>The service's direct and indirect jobs, as in Compose. The search continues through jobs and through
-    /// services that are being updated: if web depends on api, whose update awaits a migration, web does too.</summary>
-    private static List<Service> RequiredBy(StateSnapshot state, Service service)
-    {
-        var (jobs, seen, pending) = (new List<Service>(), new HashSet<ServiceId>(), new Stack<Service>([service]));
-        while (pending.TryPop(out var next))
-            foreach (var dependency in ServiceOptions.DependsOn.Of(next.Spec))
-            {
-                if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other
-                    || (dependency.IsOptional && StartConditions.HasFailed(state, other)))
-                    continue;
-                var isJob = dependency.Condition == StartCondition.Completed;
-                if (isJob)
-                    jobs.Add(other);
-                if ((isJob || IsUpdatingTemplate(other)) && seen.Add(other.Id))
-                    pending.Push(other);
-            }
-        return jobs;
-    }
 
     public static bool IsUpdatingTemplate(Service service) =>
         service.UpdateStatus?.State == UpdateState.Updating && service.UpdateChangesTemplate();

@@ -40,8 +40,7 @@ public static class UpdateGate
 
     /// <summary>Pauses the updates that wait for a job that is being removed, which would otherwise continue.</summary>
     public static IEnumerable<Change> PauseDependentsOf(StateSnapshot state, Service job, DateTimeOffset now) =>
-        from service in state.In(job.Namespace).Services.Values
-        where service.Id != job.Id && JobDependencies.AwaitedBy(state, service).Any(awaited => awaited.Id == job.Id)
+        from service in JobDependencies.UpdatesAwaiting(state, job)
         let paused = Paused(service.UpdateStatus!, $"update paused, because {job.Spec.Name} was removed unfinished")
         select Revisions.SetStatus(service, paused, now);
 

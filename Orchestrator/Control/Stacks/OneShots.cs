@@ -61,10 +61,10 @@ public static class OneShots
     public static IEnumerable<Service> DependenciesOf(StateSnapshot state, Service service)
     {
         List<Service> found = [service];
+        HashSet<ServiceId> seen = [service.Id];
         for (var index = 0; index < found.Count; index++)
             foreach (var dependency in ServiceOptions.DependsOn.Of(found[index].Spec))
-                if (state.In(service.Namespace).ResolveService(dependency.Service) is { } other
-                    && !found.Exists(known => known.Id == other.Id))
+                if (state.In(service.Namespace).ResolveService(dependency.Service) is { } other && seen.Add(other.Id))
                     found.Add(other);
         return found.Skip(1);
     }

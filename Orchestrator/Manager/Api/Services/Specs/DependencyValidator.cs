@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
@@ -25,10 +26,15 @@ internal static class DependencyValidator
     }
 
     /// <summary>Rejects dependency cycles, whose tasks would never start.</summary>
+    /// <remarks>Only a new dependency can close a cycle, and a longer one only if the service has a dependent. So the
+    /// services of a chain do not each search the whole chain.</remarks>
     public static void CheckCycles(Service service, StateSnapshot state)
     {
-        foreach (var (name, verb) in DependenciesOf(service.Spec))
-            if (PathTo(service, name, state, []) is { } path)
+        var stored = state.Service(service.Id)?.Spec;
+        HashSet<ServiceId> seen = [];
+        foreach (var (name, verb) in DependenciesOf(service.Spec).Except(stored is null ? [] : DependenciesOf(stored)))
+            if ((IsNameOf(service, name) || Dependents.Of(state, service).Any())
+                && PathTo(service, name, state, seen) is { } path)
                 throw path.Length == 1
                     ? ApiException.Bad($"service {service.Spec.Name} cannot {verb} itself")
                     : new ApiException(
@@ -42,11 +48,14 @@ internal static class DependencyValidator
         SpecReferences.Of(spec, ReferenceKind.SharedService).Select(name => (name, "share resources with"))
             .Concat(SpecReferences.Of(spec, ReferenceKind.Dependency).Select(name => (name, "wait for")));
 
+    private static bool IsNameOf(Service service, string name) =>
+        name == service.Id.Value || string.Equals(name, service.Spec.Name, StringComparison.OrdinalIgnoreCase);
+
     /// <returns>the dependency path from the named service to this one; null if there is none</returns>
     private static ImmutableArray<string>? PathTo(
         Service service, string name, StateSnapshot state, HashSet<ServiceId> seen)
     {
-        if (name == service.Id.Value || string.Equals(name, service.Spec.Name, StringComparison.OrdinalIgnoreCase))
+        if (IsNameOf(service, name))
             return [service.Spec.Name];
         if (state.ResolveService(name) is not { } other || !seen.Add(other.Id))
             return null;
