@@ -22,6 +22,21 @@ public sealed class SpecRoundTripTests
         }
     }
 
+    [Test]
+    public void Lists_show_a_spec_exactly_as_other_responses_do()
+    {
+        for (var seed = 0; seed < 50; seed++)
+        {
+            var json = ToJson(Sample(seed));
+            Prune(json, new Random(seed));
+            var (whole, partial) = (ServiceSpecMapper.ToDto(Sample(seed)), json.Deserialize(WireJson.Default.ServiceSpecDto)!);
+            ServiceDto[] services = [new() { Spec = whole, PreviousSpec = partial }, new()];
+            TaskDto[] tasks = [new() { Spec = whole.TaskTemplate! }, new()];
+            Assert.That(JsonSerializer.Serialize(services, ListJson.Services), Is.EqualTo(JsonSerializer.Serialize(services, WireJson.Default.IReadOnlyListServiceDto)));
+            Assert.That(JsonSerializer.Serialize(tasks, ListJson.Tasks), Is.EqualTo(JsonSerializer.Serialize(tasks, WireJson.Default.IReadOnlyListTaskDto)));
+        }
+    }
+
     [TestCase(ModeKind.Replicated)]
     [TestCase(ModeKind.Global)]
     [TestCase(ModeKind.ReplicatedJob)]

@@ -28,7 +28,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         if (http.Flag("rollout"))
             manager = await LeaderVerdicts.AdoptForAsync(manager, seen => Filter(seen, http), http.RequestAborted);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
-        var withStatus = http.Flag("status");
+        var (withStatus, withRollout) = (http.Flag("status"), http.Flag("rollout"));
         var defaults = http.Flag("insertDefaults");
         List<ServiceDto> list = [];
         foreach (var service in Filter(state, http))
@@ -36,11 +36,11 @@ internal sealed class ServiceEndpoints(ApiContext context)
             var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service) : null;
             var dto = ServiceMapper.ToDto(state, service, manager.Caller, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
-            if (http.Flag("rollout"))
+            if (withRollout)
                 dto.Rollout = DeploymentMapper.RolloutOf(state, service, now, manager.Reports);
             list.Add(dto);
         }
-        await Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
+        await Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, ListJson.Services);
     }
 
     private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)

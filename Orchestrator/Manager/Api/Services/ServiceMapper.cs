@@ -38,7 +38,8 @@ internal static class ServiceMapper
     public static ServiceStatusDto Status(StateSnapshot state, Service service)
     {
         var (running, desired, completed) = (new HashSet<TaskSlot>(), new HashSet<TaskSlot>(), 0UL);
-        foreach (var (_, task) in state.TasksOf(service.Id))
+        var tasks = state.TasksOf(service.Id);
+        foreach (var (_, task) in tasks)
         {
             if (task.Run != (service.Job?.LastRun ?? 0) || !task.IsDesiredToRun())
                 continue;
@@ -58,7 +59,7 @@ internal static class ServiceMapper
                 ModeKind.Global or ModeKind.GlobalJob => (ulong)desired.Count,
             },
             CompletedTasks = mode.IsJob ? completed : 0,
-            EarlierImages = Wire.OrNull([.. EarlierImagesOf(state, service)]),
+            EarlierImages = tasks.IsEmpty ? null : Wire.OrNull([.. EarlierImagesOf(state, service)]),
         };
     }
 
@@ -73,6 +74,8 @@ internal static class ServiceMapper
     private static EndpointDto Endpoint(StateSnapshot state, Service service)
     {
         var spec = service.Spec.Endpoint;
+        if (spec is null && service.IngressPorts.IsEmpty && service.VirtualAddresses.IsEmpty)
+            return new EndpointDto { Spec = new EndpointSpecDto() };
         ImmutableArray<PortConfig> ports =
             [.. service.IngressPorts, .. (spec?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)];
         ImmutableArray<VirtualIpDto> addresses = [.. VirtualAddresses(state, service)];

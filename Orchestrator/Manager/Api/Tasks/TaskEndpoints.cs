@@ -36,7 +36,7 @@ internal sealed class TaskEndpoints(ApiContext context)
                 dto.Status.Drain = TaskMapper.ToDto(drains.WaitFor(task, node));
             return dto;
         })];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskDto);
+        return Respond.JsonAsync(http, list, ListJson.Tasks);
     }
 
     /// <summary>Before draining a node, a cluster-wide caller must see its tasks in all namespaces.</summary>
