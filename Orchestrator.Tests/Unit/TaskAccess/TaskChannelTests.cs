@@ -26,6 +26,29 @@ public sealed class TaskChannelTests
     }
 
     [Test]
+    public async Task A_bulk_transfer_arrives_whole(
+        [Values(0, 1, TaskFrame.MaxPayloadBytes, TaskChannel.BulkBytes - (4 * TaskFrame.HeaderBytes), (5 * TaskChannel.WindowBytes) + 17)] int length)
+    {
+        var (up, down) = (new Pipe(), new Pipe());
+        await using var client = Open(down, up);
+        await using var node = Open(up, down);
+        var data = new byte[length];
+        new Random(1).NextBytes(data);
+        using MemoryStream source = new(data), observed = new(), received = new();
+        var sending = SendAsync();
+        while (await ReceiveAsync(client) is { Kind: TaskFrameKind.Data } frame)
+            received.Write(frame.Payload.Span);
+        await sending;
+        Assert.That(received.ToArray().AsSpan().SequenceEqual(data) && observed.ToArray().AsSpan().SequenceEqual(data));
+
+        async Task SendAsync()
+        {
+            await node.SendBulkAsync(source, observed.Write, None);
+            await node.SendAsync(TaskFrame.Of(TaskFrameKind.End), None);
+        }
+    }
+
+    [Test]
     public async Task Signals_the_result_and_a_disconnect_overtake_input_that_nobody_reads()
     {
         var (up, down) = (new Pipe(), new Pipe());

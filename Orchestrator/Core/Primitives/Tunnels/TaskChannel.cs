@@ -17,6 +17,9 @@ public sealed class TaskChannel : IAsyncDisposable
 {
     public const int WindowBytes = 1024 * 1024;
 
+    /// <summary>The size of a bulk write: one chunk of a node stream, and a quarter of the window.</summary>
+    public const int BulkBytes = (256 * 1024) - 16;
+
     private const int MaxQueuedControls = 64;
 
     private readonly Stream _input;
@@ -85,15 +88,37 @@ public sealed class TaskChannel : IAsyncDisposable
         ct.ThrowIfCancellationRequested();
         Ended.ThrowIfCancellationRequested();
         if (frame.IsOrdered)
-        {
-            while (Volatile.Read(ref _credit) < frame.Cost)
-            {
-                using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, Ended);
-                await _granted.WaitAsync(linked.Token);
-            }
-            Interlocked.Add(ref _credit, -frame.Cost);
-        }
+            await TakeCreditAsync(frame.Cost, ct);
         await WriteAsync(frame);
+    }
+
+    /// <summary>Sends the rest of a file or archive as data, with several full frames in each write. Every relay on
+    /// the way pays for a write with thread switches. Sends no end frame.</summary>
+    /// <param name="observe">sees each payload before it is sent</param>
+    public async Task SendBulkAsync(Stream source, Action<ReadOnlySpan<byte>> observe, CancellationToken ct)
+    {
+        var buffer = new byte[BulkBytes];
+        for (var hasEnded = false; !hasEnded;)
+        {
+            var (length, cost) = (0, 0);
+            while (!hasEnded && buffer.Length - length > TaskFrame.HeaderBytes)
+            {
+                var space = buffer.AsMemory(length + TaskFrame.HeaderBytes);
+                space = space[..Math.Min(space.Length, TaskFrame.MaxPayloadBytes)];
+                var count = await source.ReadAtLeastAsync(space, space.Length, throwOnEndOfStream: false, ct);
+                hasEnded = count < space.Length;
+                if (count == 0)
+                    break;
+                var frame = new TaskFrame(TaskFrameKind.Data, space[..count]);
+                observe(frame.Payload.Span);
+                frame.WriteHeader(buffer.AsSpan(length));
+                (length, cost) = (length + TaskFrame.HeaderBytes + count, cost + frame.Cost);
+            }
+            Ended.ThrowIfCancellationRequested();
+            await TakeCreditAsync(cost, ct);
+            if (length > 0)
+                await TryWriteAsync(buffer.AsMemory(0, length));
+        }
     }
 
     public async Task SendAllAsync(Stream source, CancellationToken ct)
@@ -113,20 +138,36 @@ public sealed class TaskChannel : IAsyncDisposable
         _granted.Dispose();
     }
 
-    /// <summary>A failure is left to the reading side, which may still find the peer's last frame.</summary>
+    private async ValueTask TakeCreditAsync(int cost, CancellationToken ct)
+    {
+        while (Volatile.Read(ref _credit) < cost)
+        {
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, Ended);
+            await _granted.WaitAsync(linked.Token);
+        }
+        Interlocked.Add(ref _credit, -cost);
+    }
+
     private async ValueTask WriteAsync(TaskFrame frame)
     {
-        await _writing.WaitAsync(CancellationToken.None);
         var buffer = ArrayPool<byte>.Shared.Rent(TaskFrame.HeaderBytes + frame.Payload.Length);
+        if (await TryWriteAsync(buffer.AsMemory(0, frame.CopyTo(buffer))))
+            ArrayPool<byte>.Shared.Return(buffer); // after a failure, the transport may still refer to it
+    }
+
+    /// <summary>A failure is left to the reading side, which may still find the peer's last frame.</summary>
+    private async ValueTask<bool> TryWriteAsync(ReadOnlyMemory<byte> frames)
+    {
+        await _writing.WaitAsync(CancellationToken.None);
         try
         {
             if (!Ended.IsCancellationRequested)
-                await _output.WriteAsync(buffer.AsMemory(0, frame.CopyTo(buffer)), _lifetime.Token);
-            ArrayPool<byte>.Shared.Return(buffer);
+                await _output.WriteAsync(frames, _lifetime.Token);
+            return true;
         }
         catch (Exception e) when (IsTransportFailure(e))
         {
-            // The reading side will soon fail too, and report the lost connection.
+            return false; // the reading side will soon fail too, and report the lost connection
         }
         finally
         {

@@ -81,10 +81,15 @@ public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte>
 
     public int CopyTo(Span<byte> target)
     {
-        target[0] = (byte)Kind;
-        BinaryPrimitives.WriteInt32BigEndian(target[1..], Payload.Length);
+        WriteHeader(target);
         Payload.Span.CopyTo(target[HeaderBytes..]);
         return HeaderBytes + Payload.Length;
+    }
+
+    internal void WriteHeader(Span<byte> target)
+    {
+        target[0] = (byte)Kind;
+        BinaryPrimitives.WriteInt32BigEndian(target[1..], Payload.Length);
     }
 
     public byte[] ToBytes()

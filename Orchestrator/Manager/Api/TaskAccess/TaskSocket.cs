@@ -126,6 +126,10 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         var buffer = new byte[BufferBytes];
         int count;
         while ((count = await stream.ReadAsync(buffer, ct)) > 0)
+        {
             await socket.SendAsync(buffer.AsMemory(0, count), WebSocketMessageType.Binary, endOfMessage: true, ct);
+            if (count == BufferBytes && buffer.Length == BufferBytes) // a download, not a terminal
+                buffer = new byte[TaskChannel.BulkBytes];
+        }
     }
 }

@@ -29,13 +29,8 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         var path = request.FollowsLink ? (await FollowAsync(request.Path, ct)).Path : request.Path;
         await using var archive = await engine.OpenAsync(Route(path), ct);
         await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
-        var (buffer, end) = (new byte[TaskFrame.MaxPayloadBytes], new ArchiveEnd());
-        int count;
-        while ((count = await archive.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct)) > 0)
-        {
-            end.Add(buffer.AsSpan(0, count));
-            await channel.SendAsync(new(TaskFrameKind.Data, buffer.AsMemory(0, count)), ct);
-        }
+        var end = new ArchiveEnd();
+        await channel.SendBulkAsync(archive, end.Add, ct);
         end.Require(); // the engine ends its response normally even if it fails halfway
         await channel.SendAsync(TaskFrame.Of(TaskFrameKind.End), ct);
     }
