@@ -99,7 +99,7 @@ internal sealed class NodeLoop
         {
             // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
             var isOnlyMember = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
-            clock.WakeEvery(isOnlyMember ? _options.Election / 2 : _options.Tick);
+            clock.WakeEvery(isOnlyMember ? _options.Election : _options.Tick);
             _leadership.EndIfSteppedDown(_core);
             _status.Publish(_applier.Index, _leadership.Current);
         }

@@ -1,3 +1,5 @@
+using Orchestrator.Core.Primitives;
+
 namespace Orchestrator.Raft;
 
 /// <summary>Counts elapsed ticks on the monotonic clock.</summary>
@@ -23,7 +25,7 @@ internal sealed class TickClock(TimeProvider time, TimeSpan interval, Action wak
     public void WakeEvery(TimeSpan period)
     {
         if (period != _wakePeriod)
-            _timer.Change(period, period);
+            _timer.Change(time.UntilNext(period), period);
         _wakePeriod = period;
     }
 

@@ -24,7 +24,7 @@ public sealed class IdleMemoryTests
         Assert.That(IdleMemory.ShouldCollect(100 * Megabyte, 115 * Megabyte, collected: 0, heap * Megabyte, Light), Is.EqualTo(worthIt));
 
     [Test]
-    public void Only_read_only_pages_that_equal_the_binary_are_unmapped()
+    public void Only_read_only_pages_that_equal_the_binary_or_a_library_are_unmapped()
     {
         const string Binary = "/opt/my tools/swarmnet";
         string[] smaps =
@@ -32,8 +32,9 @@ public sealed class IdleMemoryTests
             .. Mapping("1000-2000 r-xp", Binary), .. Mapping("2000-3000 r--p", Binary),
             .. Mapping("3000-4000 r--p", Binary, anonymous: 4), .. Mapping("4000-5000 r--p", Binary, swap: 4),
             .. Mapping("5000-6000 rw-p", Binary), .. Mapping("6000-7000 r-xp", ""), .. Mapping("7000-8000 r-xp", "/usr/lib/libc.so.6"),
+            .. Mapping("8000-9000 r--p", "/var/lib/data"),
         ];
-        Assert.That(BinaryPages.Find(smaps, Binary), Is.EqualTo(new[] { ((nuint)0x1000, (nuint)0x2000), ((nuint)0x2000, (nuint)0x3000) }));
+        Assert.That(BinaryPages.Find(smaps, Binary), Is.EqualTo(new[] { ((nuint)0x1000, (nuint)0x2000), ((nuint)0x2000, (nuint)0x3000), ((nuint)0x7000, (nuint)0x8000) }));
 
         static string[] Mapping(string head, string path, int anonymous = 0, int swap = 0) =>
         [

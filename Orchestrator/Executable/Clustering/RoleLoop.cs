@@ -35,7 +35,8 @@ internal sealed partial class RoleLoop(
         for (var failures = 0; ;)
         {
             failures = await step(ct) ? 0 : failures + 1;
-            await _changed.WaitAsync(failures == 0 ? ResyncPeriod : Retry.Delay(failures, _random.Next()), ct);
+            await _changed.WaitAsync(
+                failures == 0 ? context.Time.UntilNext(ResyncPeriod) : Retry.Delay(failures, _random.Next()), ct);
         }
     }
 

@@ -5,8 +5,8 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Executable.DaemonHost;
 
 /// <summary>
-/// Unmaps the native binary's code and constants, most of which only the startup uses. The pages stay in the page
-/// cache, where the kernel reclaims them before mapped ones, and a minor fault maps those that are used again.
+/// Unmaps the code and constants of the native binary and its libraries, most of which only the startup uses. The pages
+/// stay in the page cache, where the kernel reclaims them before mapped ones. A minor fault maps those that are used.
 /// </summary>
 internal static class BinaryPages
 {
@@ -42,7 +42,7 @@ internal static class BinaryPages
         });
     }
 
-    /// <returns>the read-only mappings of the binary that equal the file</returns>
+    /// <returns>the read-only mappings of the binary and of shared libraries that equal their files</returns>
     /// <remarks>Pages written before they were protected are anonymous or swapped: unmapping loses them.</remarks>
     internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary)
     {
@@ -55,7 +55,8 @@ internal static class BinaryPages
             var fields = line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries);
             if (fields is [var range, _, _, _, _, ..] && range.Split('-') is [var start, var end])
             {
-                var isReadOnlyBinary = fields is [_, "r-xp" or "r--p", _, _, _, var path] && path == binary;
+                var isReadOnlyBinary = fields is [_, "r-xp" or "r--p", _, _, _, var path]
+                    && (path == binary || Path.GetFileName(path).Contains(".so", StringComparison.Ordinal));
                 mapping = isReadOnlyBinary ? (Parse(start), Parse(end)) : null;
                 zeroCounters = 0;
             }

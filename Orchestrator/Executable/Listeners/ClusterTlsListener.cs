@@ -11,7 +11,7 @@ namespace Orchestrator.Executable.Listeners;
 internal sealed partial class ClusterTlsListener(HostContext context, ApiContext api, WebCertificate fallback)
 {
     /// <summary>The role and the setting are both read from memory, so a check costs next to nothing.</summary>
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
@@ -20,18 +20,17 @@ internal sealed partial class ClusterTlsListener(HostContext context, ApiContext
 
     public async Task RunAsync(CancellationToken ct)
     {
-        using var timer = new PeriodicTimer(CheckInterval, context.Time);
         try
         {
-            do
+            while (true)
             {
                 var port = api.Manager?.Store.Current.Access?.TlsPort ?? 0;
                 if (port != (api.TlsPort ?? 0) && !await TryMoveAsync(port))
                     await Task.Delay(RetryInterval, context.Time, ct);
                 else
                     api.TlsError = null;
+                await context.Time.WaitForNextAsync(CheckInterval, ct);
             }
-            while (await timer.WaitForNextTickAsync(ct));
         }
         finally
         {

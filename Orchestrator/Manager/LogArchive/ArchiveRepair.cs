@@ -28,7 +28,7 @@ internal sealed partial class ArchiveRepair(
         {
             var hasMore = await RoundAsync(ct);
             var idle = archive.IsCopied ? RetryInterval : StartInterval;
-            await Task.Delay(hasMore ? BatchInterval : idle, time, ct);
+            await Task.Delay(hasMore ? BatchInterval : time.UntilNext(idle), time, ct);
         }
     }
 

@@ -16,7 +16,7 @@ internal sealed class ArchiveUpkeep(
         while (true)
         {
             await RoundAsync(ct);
-            await Task.Delay(archive.Limits is null ? StartInterval : Interval, time, ct);
+            await time.WaitForNextAsync(archive.Limits is null ? StartInterval : Interval, ct);
         }
     }
 

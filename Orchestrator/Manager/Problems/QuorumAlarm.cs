@@ -31,7 +31,7 @@ internal sealed class QuorumAlarm(
     {
         while (true)
         {
-            await Task.Delay(Interval, context.Time, ct);
+            await context.Time.WaitForNextAsync(Interval, ct);
             await StepAsync(ct);
         }
     }

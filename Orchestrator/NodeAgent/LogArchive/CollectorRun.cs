@@ -66,7 +66,7 @@ internal sealed partial class CollectorRun(
         var batch = new BatchBuilder(saved.Sources);
         var files = FilesOf(saved.Files, batch);
         // Not a cancellation, because an exception costs more than a whole step of an idle loop.
-        using var timer = clock.CreateTimer(_ => MarkDue(), null, Linger, Linger);
+        using var timer = clock.CreateTimer(_ => MarkDue(), null, clock.UntilNext(Linger), Linger);
         var hasBacklog = false;
         while (true)
         {

@@ -41,7 +41,7 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
         ReportHostRoutes();
         while (true)
         {
-            await _wake.WaitAsync(failures == 0 ? PollInterval : NetworkContext.Retry.Delay(failures, 0), ct);
+            await _wake.WaitAsync(DelayAfter(failures), ct);
             var fullCheck = failures > 0 || time.GetElapsedTime(checkedAt) >= context.Settings.CheckInterval;
             if (fullCheck)
                 checkedAt = time.GetTimestamp();
@@ -68,7 +68,7 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
         var failures = 0;
         while (true)
         {
-            await Task.Delay(failures == 0 ? PollInterval : NetworkContext.Retry.Delay(failures, 0), time, ct);
+            await Task.Delay(DelayAfter(failures), time, ct);
             try
             {
                 if (_watchesFirewall)
@@ -92,6 +92,9 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
         _firewall.Dispose();
         Lock.Dispose();
     }
+
+    private TimeSpan DelayAfter(int failures) =>
+        failures == 0 ? time.UntilNext(PollInterval) : NetworkContext.Retry.Delay(failures, 0);
 
     private void ReportHostRoutes()
     {

@@ -217,8 +217,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 usage = sampled;
                 await SendAsync(stream, sampled, ct);
             }
-            var due = context.Managers.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(lastHeartbeat);
-            if (due <= TimeSpan.Zero)
+            var due = agent.Clock.UntilNext(context.Managers.Settings.HeartbeatPeriod, lastHeartbeat)
+                - agent.Clock.GetElapsedTime(lastHeartbeat);
+            if (due <= AlignedTime.Tolerance)
             {
                 lastHeartbeat = agent.Clock.GetTimestamp();
                 await SendAsync(stream, new AgentHeartbeat(), ct);

@@ -18,7 +18,7 @@ public sealed class OneOffSessions
     {
         while (true)
         {
-            await Task.Delay(Interval, time, ct);
+            await time.WaitForNextAsync(Interval, ct);
             foreach (var job in OrphanedJobs(store.Current, self))
                 await TryRemoveAsync(proposer, job, time, ct);
         }

@@ -16,7 +16,7 @@ internal sealed class StandaloneSync(
     {
         while (true)
         {
-            await Task.Delay(Interval, time, ct);
+            await time.WaitForNextAsync(Interval, ct);
             if (whileLeading() is { } sync)
                 await sync.TrySyncAllAsync(ct);
         }

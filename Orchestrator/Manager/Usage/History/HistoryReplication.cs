@@ -35,7 +35,7 @@ internal sealed partial class HistoryReplication(
         while (true)
         {
             await RoundAsync(ct);
-            await Task.Delay(Interval, time, ct);
+            await time.WaitForNextAsync(Interval, ct);
         }
     }
 
