@@ -35,6 +35,14 @@ public sealed class SharedCopyTests
         Assert.That(Nodes, Is.EqualTo(new string(home, 3)));
     }
 
+    [TestCase("PGDATA=/var/lib/postgresql/data"), TestCase("MARIADB_VERSION=11.4")]
+    public async Task A_variable_that_is_meant_for_a_database_does_not_split_the_volume(string variable)
+    {
+        await _shop.SucceedAsync($"{Create} shop_web {Data} --env {variable} app");
+        Assert.That(Cluster.Copies, Has.Length.EqualTo(1));
+    }
+
+    [TestCase($"{Data} --env PGDATA=/data/pg app")]
     [TestCase($"{Data} {Swarm} app")]
     [TestCase($"{Data} --volume-failover app")]
     [TestCase($"{Data},ro app")]

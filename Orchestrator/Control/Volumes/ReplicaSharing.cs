@@ -39,9 +39,19 @@ public static class ReplicaSharing
         return nodes.Count > 1 ? nodes : [];
     }
 
-    /// <summary>Other programs use /data/db too, so that path needs the report of a node.</summary>
-    private static bool StatesServer(ContainerSpec container) => DatabaseKind.None != DatabaseServers.KindOf(
-        container with { Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db") });
+    /// <summary>Other programs use /data/db too, so that path needs the report of a node. Services often share a file
+    /// of variables with their database, so only <c>PGDATA</c> counts, and only if it is on a writable mount.</summary>
+    private static bool StatesServer(ContainerSpec container)
+    {
+        container = container with
+        {
+            Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db"),
+        };
+        var mountsData = DataDirectory.Of(container, DatabaseKind.Postgres) is not null;
+        var env = container.Env
+            .RemoveAll(entry => !mountsData || !entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+        return DatabaseServers.KindOf(container with { Env = env }) != DatabaseKind.None;
+    }
 
     private static bool StatesSpread(ServiceSpec spec) =>
         spec.Template.Placement is { MaxReplicasPerNode: > 0 } or { Spread.IsEmpty: false }
