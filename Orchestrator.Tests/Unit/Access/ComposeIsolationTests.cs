@@ -162,6 +162,22 @@ public sealed class ComposeIsolationTests
         Assert.That(UnappliedKeys.Of(Web.Spec), Is.Empty);
     }
 
+    [TestCase("ports: ['5432:5432'], networks: [back]", "", true)]
+    [TestCase("ports: ['10.0.0.1:5432:5432'], networks: [back]", "", true)]
+    [TestCase("ports: ['127.0.0.1:5432:5432'], networks: [back]", "", false)]
+    [TestCase("ports: ['5432:5432'], networks: [back, default]", "", false)]
+    [TestCase("ports: ['5432:5432'], networks: [mesh]", "", false)]
+    [TestCase("ports: ['5432:5432'], networks: [back]", "x-swarmnet-semantics: swarm", false)]
+    [TestCase("networks: [back]", "", false)]
+    public async Task A_port_that_Compose_keeps_closed_on_internal_networks_is_refused(string keys, string more, bool isRefused)
+    {
+        var file = Compose(keys, $"networks: {{ back: {{ internal: true }}, mesh: {{ internal: true, driver: overlay }} }}\n{more}");
+        if (isRefused)
+            Assert.That(await _cluster.RefusedAsync(1, Deploy, file), Does.Contain("internal cannot be applied: "));
+        else
+            await _cluster.OkAsync(Deploy, file);
+    }
+
     [Test]
     public async Task Only_an_older_service_stays_updatable_with_such_a_key_and_gains_no_other()
     {

@@ -1,3 +1,4 @@
+using System.Net;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Options;
 
@@ -21,13 +22,17 @@ internal sealed class ServiceConnections
 
     /// <summary>The network settings that would isolate the service, and are not applied. In place of any mode but
     /// <c>host</c> and <c>bridge</c>, the service would get networks that its file does not give it.</summary>
-    public static IEnumerable<string> UnappliedKeysOf(Section service, Stack stack)
+    public IEnumerable<string> UnappliedKeysOf(Section service, Stack stack)
     {
         if (ModeOf(service, stack.Services) is { } mode and not ("" or "default" or "host" or "bridge")
             && (ListsNetworks(service) || !IsSupported(mode)))
             yield return Mode;
         if (NetworksOf(service, stack.Services).Any(stack.Networks.LosesIsolation))
             yield return "driver_opts";
+        var opensPort = Ports?.Any(port => !IPAddress.TryParse(port.HostIp, out var ip) || !IPAddress.IsLoopback(ip));
+        if (opensPort == true && stack.Semantics != Semantics.Swarm
+            && NetworksOf(service, stack.Services).All(stack.Networks.IsInternalBridge))
+            yield return "internal";
     }
 
     public static ServiceConnections Of(string key, Section service, Stack stack)

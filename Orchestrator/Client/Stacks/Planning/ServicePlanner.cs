@@ -21,7 +21,7 @@ internal static class ServicePlanner
             .Concat(ServiceTuning.Labels(service, resources, stack.IsCompose));
         if (stack.Semantics == Semantics.Swarm)
             labels = labels.Append(KeyValuePair.Create(LabelNames.Semantics, LabelNames.SwarmSemantics));
-        if (UnappliedKeysOf(key, service, stack) is { Length: > 0 } unapplied)
+        if (UnappliedKeysOf(key, service, stack, connections) is { Length: > 0 } unapplied)
             labels = labels.Append(KeyValuePair.Create(LabelNames.Unapplied, unapplied));
         var spec = new ServiceSpecDto
         {
@@ -77,11 +77,12 @@ internal static class ServicePlanner
         return (container, options.ToImmutableSortedDictionary(StringComparer.Ordinal));
     }
 
-    private static string UnappliedKeysOf(string key, Section service, Stack stack) => Core.Model.UnappliedKeys.Format(
-    [
-        .. IsolatingKeys.Of(service), .. ServiceConnections.UnappliedKeysOf(service, stack),
-        .. stack.Services.PodContainersOf(key).SelectMany(container => IsolatingKeys.Of(container.Service)),
-    ]);
+    private static string UnappliedKeysOf(string key, Section service, Stack stack, ServiceConnections connections) =>
+        Core.Model.UnappliedKeys.Format(
+        [
+            .. IsolatingKeys.Of(service), .. connections.UnappliedKeysOf(service, stack),
+            .. stack.Services.PodContainersOf(key).SelectMany(container => IsolatingKeys.Of(container.Service)),
+        ]);
 
     private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>
         files.IsEmpty ? null : [.. files.Select(describe)];

@@ -12,6 +12,7 @@ internal sealed class StackNetworks
     private readonly SortedDictionary<string, DesiredNetworkDto> _known = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, DesiredNetworkDto> _used = new(StringComparer.Ordinal);
     private readonly HashSet<string> _withIsolatingOptions = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _internalBridges = new(StringComparer.Ordinal);
     private readonly ProblemList _problems;
     private readonly bool _isAttachable;
 
@@ -38,6 +39,9 @@ internal sealed class StackNetworks
 
     /// <summary>Whether the network has bridge options that would isolate its services, and are not applied.</summary>
     public bool LosesIsolation(string key) => _withIsolatingOptions.Contains(key);
+
+    /// <summary>Whether Docker Compose would create an internal bridge, through which it publishes no port.</summary>
+    public bool IsInternalBridge(string key) => _internalBridges.Contains(key);
 
     /// <returns>the network's name in the cluster; null, with an error reported, if it is not defined</returns>
     public string? Use(string key, SourceLocation location, string path)
@@ -81,6 +85,8 @@ internal sealed class StackNetworks
             Ipam = network.ReadChild("ipam", ipam => ParseIpam(ipam, network.Flag("enable_ipv6"))),
             Labels = naming.Label(network.Map("labels")),
         };
+        if (request.Internal && network.Text("driver") is null or "bridge")
+            _internalBridges.Add(key);
         network.ReportUnknownKeys();
         return new()
         {

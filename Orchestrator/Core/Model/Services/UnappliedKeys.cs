@@ -29,6 +29,8 @@ public static class UnappliedKeys
         "security_opt" => "remove or correct the unknown option",
         "driver_opts" => "remove the bridge options of the service's networks, and use internal: true, "
             + "swarmnet.allow-from, or ports on 127.0.0.1",
+        "internal" => "remove the service's ports, which Docker Compose leaves closed on internal networks; to open "
+            + "them, add a network that is not internal, or state driver: overlay on one",
         _ => "remove the key",
     };
 }
