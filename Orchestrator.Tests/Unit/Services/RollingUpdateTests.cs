@@ -153,6 +153,31 @@ public sealed class RollingUpdateTests
         Assert.That(Status(id).State, Is.EqualTo(UpdateState.Paused));
     }
 
+    [TestCase(true, TaskState.Complete, UpdateState.Completed)]
+    [TestCase(true, TaskState.Failed, UpdateState.Paused)]
+    [TestCase(false, TaskState.Complete, UpdateState.Paused)]
+    public void An_early_exit_with_0_is_no_failure_if_the_old_version_works_in_short_batches_too(
+        bool hasBatches, TaskState end, UpdateState expected)
+    {
+        var id = Converged(2, new UpdatePolicy(), spec => spec with { Template = spec.Template with { Restart = new() { Delay = Second } } });
+        for (var round = 0; round < (hasBatches ? 3 : 0); round++)
+            RunBatches(TaskState.Complete);
+        Update(id, "app:2");
+        for (var round = 0; round < 20 && Status(id).IsInProgress; round++)
+            RunBatches(end);
+        Assert.That(Status(id).State, Is.EqualTo(expected));
+
+        void RunBatches(TaskState ofNewVersion)
+        {
+            plane.Converge();
+            plane.Advance(2 * Second);
+            foreach (var task in plane.Running(id).Where(task => task.Revision > 1 || hasBatches))
+                plane.Report(task, task.Revision > 1 ? ofNewVersion : TaskState.Complete);
+            plane.Settle();
+            plane.Advance(Second);
+        }
+    }
+
     [Test]
     public void A_failed_update_rolls_back_and_keeps_other_changes()
     {

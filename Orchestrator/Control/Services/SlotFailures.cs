@@ -64,8 +64,9 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
             return true;
         if (!task.Status.State.IsTerminal())
             return HasMissedDeadline(task);
-        var hasCompletedForGood = task.Status.State == TaskState.Complete && Restarts.IsFinal(plan.State, task);
-        return TaskExits.CountsAsFailure(task) && !HasOutlastedMonitor(task) && !hasCompletedForGood;
+        var hasSucceeded = task.Status.State == TaskState.Complete
+            && (Restarts.IsFinal(plan.State, task) || update.HasCompletedBatch(task));
+        return TaskExits.CountsAsFailure(task) && !HasOutlastedMonitor(task) && !hasSucceeded;
     }
 
     /// <summary>By its last state change, the task had run for the min-ready and the monitor period.</summary>

@@ -26,11 +26,12 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
         if (HasUnfinishedSlot(failed))
             return progress.Canaries.AreReady() ? PauseForPromotion(status) : null;
         // The newest task can still fail the update during its monitor period. IsDue requeues the service until then.
-        var lastStart = plan.Active.Where(Update.IsCreatedSinceStart).Max(task => task.RunningSince);
+        var monitored = plan.Active.Where(task => Update.IsCreatedSinceStart(task) && !Update.HasCompletedBatch(task));
+        var lastStart = monitored.Max(task => task.RunningSince);
         if (lastStart is not null && !plan.IsDue(lastStart.Value + Update.MonitorPeriod))
             return null;
         // The list visits every task, so that all missing confirmations are requested together.
-        if (plan.Active.Where(Update.IsCreatedSinceStart).Where(MayHaveCrashed).ToList() is [_, ..])
+        if (monitored.Where(MayHaveCrashed).ToList() is [_, ..])
             return null;
         return Update.SetStatus(WithFinalMessage(status, failed, isUnverified) with
         {
@@ -69,8 +70,8 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
 
     /// <summary>The task must still be replaced, or has yet to start serving. A global service's task does not count if
     /// its node is blocked: such a node, for example a paused one, accepts no new task.</summary>
-    private bool IsUnfinished(ServiceTask task) => !Update.IsNodeBlocked(task)
-        && (Update.IsOutdated(task) || (!task.Status.IsServing && !Restarts.IsFinal(plan.State, task)));
+    private bool IsUnfinished(ServiceTask task) => !Update.IsNodeBlocked(task) && (Update.IsOutdated(task)
+        || (!task.Status.IsServing && !Restarts.IsFinal(plan.State, task) && !Update.HasCompletedBatch(task)));
 
     private Change PauseForPromotion(UpdateStatus status)
     {

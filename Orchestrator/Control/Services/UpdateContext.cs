@@ -12,6 +12,7 @@ internal sealed class UpdateContext
     private readonly TaskPlan _plan;
     private readonly Service _service;
     private readonly UpToDate _upToDate;
+    private bool? _hasShortBatches;
 
     public UpdateContext(TaskPlan plan, Service service)
     {
@@ -65,6 +66,14 @@ internal sealed class UpdateContext
 
     public bool IsCreatedSinceStart(ServiceTask task) => StartedAt is { } start && task.Meta.CreatedAt >= start;
 
+    /// <summary>The task, or the one that it replaces, has exited with 0 on the new version, and the old version did so
+    /// within the monitor period too. The service then works in short batches, and no task outlasts that period.
+    /// </summary>
+    public bool HasCompletedBatch(ServiceTask task) =>
+        (IsNewBatch(task) || (task.Restart is { } restart && IsNewBatch(_plan.Find(restart.Replaces))))
+        && (_hasShortBatches ??= _plan.State.TasksOf(_service.Id).Values.Any(old => !HasNewRevision(old)
+            && HasExitedWithZero(old) && old.Meta.UpdatedAt - old.RunningSince < MonitorPeriod));
+
     /// <summary>The task is pinned to a node that accepts no task of the new template.</summary>
     public bool IsNodeBlocked(ServiceTask task) => NodeEviction.IsNodeBlocked(_plan.State, task)
         || (task.PinnedNode is { } nodeId
@@ -78,4 +87,9 @@ internal sealed class UpdateContext
         StartedAt is null ? [] : [.. _plan.Active.Where(HasNewRevision).DistinctBy(task => task.SlotKey)];
 
     public Change SetStatus(UpdateStatus status) => Revisions.SetStatus(_service, status, _plan.Now);
+
+    private static bool HasExitedWithZero(ServiceTask task) =>
+        task.Status.State == TaskState.Complete && TaskExits.CountsAsFailure(task);
+
+    private bool IsNewBatch(ServiceTask? task) => task is not null && HasNewRevision(task) && HasExitedWithZero(task);
 }
