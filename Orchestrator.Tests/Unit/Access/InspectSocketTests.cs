@@ -40,6 +40,25 @@ public sealed class InspectSocketTests
         _folder.Delete(recursive: true);
     }
 
+    [Test]
+    public async Task The_default_restriction_is_announced_once_when_the_service_is_created()
+    {
+        const string Warning = "the Docker socket of shop_web is mounted read-only";
+        await using var cluster = await StartClusterAsync();
+        Assert.That(await WarningsAsync(Mounted), Does.Contain(Warning));
+        Assert.That(await WarningsAsync($"{Mounted}, user: app"), Does.Not.Contain(Warning));
+
+        await cluster.OkAsync("service rm shop_web");
+        Assert.That(await WarningsAsync($"{Mounted}, deploy: {{ labels: [swarmnet.docker-socket=inspect] }}"), Does.Not.Contain(Warning));
+
+        async Task<string> WarningsAsync(string keys)
+        {
+            var outcome = await cluster.RunAsync(Deploy, Compose(keys));
+            Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+            return outcome.Error;
+        }
+    }
+
     [TestCase(true, true, null, "own")]
     [TestCase(true, false, null, "rw")]
     [TestCase(false, true, null, "rw")]

@@ -86,8 +86,10 @@ internal readonly struct RunningStatus(
             return IsSpared ? SparedStarts.Reason : "the health check fails";
         if (task.ReadinessError.Length > 0)
             return task.ReadinessError;
-        return portCheck is not null && StartupPortCheck.IsOverdue(task, portCheck)
-            ? $"the task does not listen on port {string.Join(", ", portCheck.Ports)}, or only on localhost"
-            : null;
+        if (portCheck is null || !StartupPortCheck.IsOverdue(task, portCheck))
+            return null;
+        var isRequired = portCheck.Ports.Select(port => (int)port).Intersect(task.Assignment.PredecessorPorts).Any();
+        return $"the task does not listen on port {string.Join(", ", portCheck.Ports)}, or only on localhost"
+            + (isRequired ? ". If this version should not, unpublish the port or add a health check" : "");
     }
 }

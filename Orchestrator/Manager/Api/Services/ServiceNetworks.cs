@@ -50,7 +50,8 @@ internal static class ServiceNetworks
         catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
         {
             throw ApiException.Missing($"{e.Message} in the cluster; services need a cluster-wide network: create one "
-                + $"with 'network create --driver {NetworkSpec.Overlay}'");
+                + $"with 'network create --driver {NetworkSpec.Overlay}'. If containers use a local network of that "
+                + "name, first stop them and remove it, and add --attachable so that they can join the new one");
         }
     }
 

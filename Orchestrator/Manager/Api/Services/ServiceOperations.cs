@@ -120,6 +120,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
         .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
         .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous),
         .. FirewallAdvice.Warnings(manager.State, id),
+        .. previous is null && manager.State.Service(id) is { } created ? SpecWarnings.OfNew(created.Spec) : [],
     ];
 }
 

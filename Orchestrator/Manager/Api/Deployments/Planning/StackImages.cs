@@ -173,7 +173,7 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
                         : "")
                     + hint;
         if (use is { Found: { IsKept: true, Revision: { } revision }, Stored: not null } && use.Stored != image)
-            yield return $"service {use.Service.Name} returns to the image of revision {revision}, the last "
+            yield return $"service {use.Service.Name} gets the image of revision {revision}, the last "
                 + "successful one";
         // A tag that was pushed to the nodes shadows the same tag in the registry that it names.
         if (!IsBuildable(use) && !use.IsNew && PushedReference.TryParse(image, out var name)

@@ -21,7 +21,7 @@ internal sealed class UnsetVariables(StackChanges changes)
         StatusCodes.Status409Conflict,
         Uses.Where(use => !use.IsSet && Empties(use)).Select(use => (use.Location,
             $"{use.Key}: the variable {use.Name} is not set, which would empty the deployed value. "
-            + $"To mean that, write ${{{use.Name}:-}}")).Distinct(),
+            + $"To mean that, write ${{{use.Name}:-}}, or deploy once with {use.Name}= in the environment")).Distinct(),
         "Set each variable in the environment, in .env, or in the file of --env-file.");
 
     /// <summary>Keeps the entries of the services that the deployment omits.</summary>

@@ -30,6 +30,16 @@ internal static class SpecWarnings
         return warnings.Count == 0 ? null : warnings;
     }
 
+    /// <summary>Announces a default whose effect the service would otherwise show only much later.</summary>
+    /// <param name="spec">as it was stored</param>
+    public static IEnumerable<string> OfNew(ServiceSpec spec)
+    {
+        var label = ServiceOptions.DockerSocket.Label;
+        if (DockerSockets.UsesInspect(spec) && !DockerSockets.StatesInspect(spec))
+            yield return $"the Docker socket of {spec.Name} is mounted read-only, so it refuses changes such as exec "
+                + $"and restart: if the service needs them, set the label {label}=cluster, and else {label}=inspect";
+    }
+
     private static void AddOptionWarnings(ServiceSpec spec, List<string> warnings)
     {
         if (HasEnvOrLabel(spec, "reschedule:", "com.docker.swarm.reschedule-policies"))
