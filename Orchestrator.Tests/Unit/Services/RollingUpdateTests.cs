@@ -31,6 +31,21 @@ public sealed class RollingUpdateTests
             $"update paused due to failure or early termination of task {Culprit(id)}: No such image: broken:1")));
     }
 
+    [Test]
+    public void A_node_that_is_lost_before_its_turn_does_not_stall_the_update([Values] UpdateOrder order)
+    {
+        var id = Converged(3, new UpdatePolicy { Order = order });
+        Update(id, "app:2");
+        plane.Settle();
+        var waiting = plane.Running(id).First(task => task.Slot != NewTasks(id).Single().Slot);
+
+        plane.SetNodeState(waiting.NodeId!.Value.Value, NodeState.Down);
+        AfterDelays(id);
+
+        Assert.That(NewTasks(id).Select(task => task.Status.State), Is.EqualTo(Enumerable.Repeat(TaskState.Running, 3)));
+        Assert.That(Status(id).State, Is.EqualTo(UpdateState.Completed));
+    }
+
     [TestCase(UpdateOrder.StopFirst, 2)]
     [TestCase(UpdateOrder.StartFirst, 3)]
     public void The_update_order_decides_whether_old_and_new_tasks_overlap(UpdateOrder order, int fewest)

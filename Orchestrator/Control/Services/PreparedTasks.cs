@@ -71,7 +71,8 @@ internal sealed class PreparedTasks(TaskPlan plan, UpdateProgress progress)
     private bool WillStopFirst(ServiceTask task)
     {
         var isToBeReplaced = task.IsDesiredToRun() && progress.MustBeReplaced(task) && !task.Status.State.IsTerminal();
-        if (!isToBeReplaced || !progress.Order.StopsFirst(task))
+        // A task on a down node stops only after its replacement has started, so that must not wait for it.
+        if (!isToBeReplaced || plan.IsHidden(task) || !progress.Order.StopsFirst(task))
             return false;
         // An unstarted task alone in its slot, as after a restart during a canary update, would wait for itself.
         return task.MayStart || plan.Active.Any(other => other.SlotKey == task.SlotKey && other.Id != task.Id);
