@@ -42,6 +42,18 @@ public sealed class AbsolutePathTests
         Assert.That(_shop.NodesOf("db"), Does.Not.Contain("a").And.Not.Contain("b"));
     }
 
+    [TestCase("/etc/nginx/certs", true, false), TestCase("/usr/local/etc/haproxy", true, false)]
+    [TestCase("/etc/letsencrypt", false, true), TestCase("/data", true, true), TestCase("/etcd", true, true)]
+    public async Task Configuration_that_every_node_has_pins_nothing(string target, bool isOnEveryNode, bool isPinned)
+    {
+        _shop.ReportPaths(node => new PathReport { HasAll = isOnEveryNode || node.Value == "c", OnLocalDisk = true });
+
+        var output = await _shop.DeployAsync($"db: volumes: [/srv/conf:{target}]");
+
+        Assert.That(Pin, isPinned ? Is.Not.Null : Is.Null);
+        Assert.That(output.Contains("is not bound to a node by /srv/conf", StringComparison.Ordinal), Is.EqualTo(!isPinned));
+    }
+
     [TestCase("apply -f /srv/shop/compose.yaml"), TestCase("stack deploy -d -c /srv/shop/compose.yaml --resolve-image never shop")]
     public async Task A_workload_stays_with_its_hostPath_PersistentVolume(string command)
     {

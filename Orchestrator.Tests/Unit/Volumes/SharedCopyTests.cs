@@ -6,6 +6,7 @@ public sealed class SharedCopyTests
 {
     private const string Create = "service create -d --no-resolve-image --replicas 3 --name";
     private const string Data = "--mount src=data,dst=/data";
+    private const string Cache = "--mount src=cache,dst=/var/cache/app";
     private const string Swarm = "--label swarmnet.semantics=swarm";
 
     private CommandCluster _shop = null!;
@@ -40,6 +41,25 @@ public sealed class SharedCopyTests
     {
         await _shop.SucceedAsync($"{Create} shop_web {Data} --env {variable} app");
         Assert.That(Cluster.Copies, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_cache_does_not_tie_replicas_to_a_node()
+    {
+        await _shop.SucceedAsync($"{Create} shop_web {Cache} app");
+        Assert.That(Nodes, Is.EquivalentTo("abc"));
+
+        Cluster.Set(NodeState.Down, "c");
+
+        Assert.That(Cluster.State.UnscheduledTasks, Is.Empty);
+        Assert.That(Nodes.Replace("c", "", StringComparison.Ordinal), Has.Length.EqualTo(3));
+    }
+
+    [TestCase($"{Cache} {Data}"), TestCase($"{Cache} --label swarmnet.volume-failover=false"), TestCase("--mount src=cache,dst=/var/cached")]
+    public async Task A_cache_beside_data_or_with_a_stated_policy_is_shared(string flags)
+    {
+        await _shop.SucceedAsync($"{Create} shop_web {flags} app");
+        Assert.That(Nodes.Distinct(), Has.Exactly(1).Items);
     }
 
     [TestCase($"{Data} --env PGDATA=/data/pg app")]

@@ -41,7 +41,8 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
             return [.. Release(now)];
         var local = Members.ToDictionary(member => member.Name, member => NewPathsOf(member)
             .Where(path => facts.GetValueOrDefault(path.Source) is { MayBeLocal: true }).ToList());
-        var written = Members.Where(member => !HasSeveralPods(member)).SelectMany(member => local[member.Name])
+        var written = Members.Where(member => !HasSeveralPods(member))
+            .SelectMany(member => local[member.Name].Where(path => !IsConfiguration(member, path, facts[path.Source])))
             .Concat(PinnedPaths()).Where(path => path.IsWritable).ToList();
         var services = Members.ConvertAll(member => PathsOf(member, local[member.Name].Where(IsWritten), facts));
         var pinner = new HostPathPinner(state, origin, isLocal: false, now);
@@ -64,6 +65,15 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
     /// <summary>Replicated pods expect to spread over the nodes, and to use each node's own hostPath.</summary>
     private static bool HasSeveralPods(ServiceSpec spec) =>
         spec.Labels.ContainsKey(WorkloadLabels.Origin) && spec.Mode.Replicas > 1;
+
+    /// <summary>Configuration is often mounted without <c>ro</c>. If every node has it, none has the only copy.
+    /// </summary>
+    private bool IsConfiguration(ServiceSpec member, ProjectPath path, PathFacts facts) =>
+        member.Template.AllMounts().Where(mount => MountPaths.HostPathOf(mount) == path.Source)
+            .Select(mount => MountSources.Normalize(mount.Target))
+            .All(target => MountSources.IsWithin(target, "/etc") || MountSources.IsWithin(target, "/usr/local/etc"))
+        && state.Nodes.Values.Where(node => NodeEligibility.Allows(node, member)).ToList() is [_, _, ..] eligible
+        && eligible.TrueForAll(facts.HasContentOn);
 
     /// <summary>A stored service keeps its placement, and no service is pinned by a path that it has used without a
     /// pin: the data may be on several nodes.</summary>

@@ -5,7 +5,8 @@ public enum FailoverPolicy
 {
     Never,
 
-    /// <summary>Set by the cluster's label: if the node is down, drained, removed or excluded by constraints.</summary>
+    /// <summary>Set by the cluster's label, and for replicas that only have a cache: if the node is down, drained,
+    /// removed or excluded by constraints.</summary>
     NodeLost,
 
     /// <summary>Set by a service's label: if the node cannot run the task, or if the volume is missing.</summary>
@@ -22,8 +23,19 @@ public static class VolumeFailover
     {
         if (spec is not null && ServiceOptions.VolumeFailover.IsSet(spec))
             return ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never;
-        return IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
+        return IsClusterDefault(state) || (spec is not null && HasOnlyCaches(state, spec))
+            ? FailoverPolicy.NodeLost
+            : FailoverPolicy.Never;
     }
+
+    /// <summary>By the Filesystem Hierarchy Standard, a program can regenerate what it stores in /var/cache. Sharing
+    /// that would put all replicas on one node, where they fail together.</summary>
+    private static bool HasOnlyCaches(StateSnapshot state, ServiceSpec spec) =>
+        spec.Mode.Replicas > 1 && spec.Template.HasMounts() && DataDefaults.ApplyToNew(spec)
+        && spec.Template.AllMounts().All(mount => mount.Type == MountType.Tmpfs
+            || (mount is { Type: MountType.Volume, ReadOnly: false }
+                && MountSources.IsWithin(MountSources.Normalize(mount.Target), "/var/cache")))
+        && !KeptVolumes.Of(state, spec).Any();
 
     /// <summary>The task's volumes or bind mounts pin its replacement to the same node.</summary>
     public static bool IsPinnedByData(StateSnapshot state, ServiceTask task) =>
