@@ -165,6 +165,22 @@ public sealed class SetupStepTests
     }
 
     [Test]
+    public async Task A_first_run_that_ends_after_its_deployment_is_reported_for_an_hour([Values] bool statesRestart)
+    {
+        _rig.Slow.Add("1");
+        await DeployAsync(1);
+        _rig.Slow.Clear();
+        _rig.Run();
+        Assert.That(_rig.Problems, Has.One.StartsWith("job"));
+
+        if (statesRestart)
+            await DeployAsync(1, "restart: on-failure");
+        else
+            _rig.Plane.Advance(TimeSpan.FromHours(1));
+        Assert.That(_rig.Problems, Is.Empty);
+    }
+
+    [Test]
     public async Task A_later_write_to_the_task_of_a_finished_step_does_not_repeat_it()
     {
         await DeployAsync(1);

@@ -1,8 +1,9 @@
 using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Services;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>A job that has failed, or whose runs do not finish. Pure.</summary>
+/// <summary>A job that has failed or whose runs do not finish, and a service that was found to be one. Pure.</summary>
 internal static class JobProblems
 {
     /// <summary>An update of the job also replaces a run, so a single replaced run is not a problem.</summary>
@@ -18,6 +19,21 @@ internal static class JobProblems
         var finding = OfSchedule(service) ?? OfFailed(service, job) ?? OfWaiting(state, service, job, now)
             ?? OfReplaced(state, service, job) ?? OfBlocking(service, job, now);
         return finding is null ? null : Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
+    }
+
+    /// <summary>A worker that exits after its first batch looks like a setup step. If it has outlasted the monitor
+    /// period, the user has only seen it run.</summary>
+    public static Problem? OfSetupStep(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        if (service.OneShot?.Runs is not [{ Outcome: JobOutcome.Complete, EndedAt: { } end }]
+            || end <= now - Defaults.FailureWindow || !SetupSteps.Is(service)
+            || state.TasksOf(service.Id).Values.All(task => !(end - task.RunningSince > Defaults.UpdateMonitor)))
+            return null;
+        var finding = new Finding(Severity.Warn, ServiceProblems.Check,
+            $"service {ServiceProblems.NameOf(service)} has finished, and is not restarted",
+            "it states no restart policy, and its first run has ended with exit code 0",
+            "state \"restart: always\" for a worker, or \"restart: on-failure\" for a setup step");
+        return Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
     }
 
     /// <summary>A schedule that was valid can fail later: an upgrade of the host may remove its time zone.</summary>

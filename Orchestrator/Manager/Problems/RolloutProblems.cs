@@ -26,7 +26,9 @@ internal static class RolloutProblems
             if (reported.Contains((service.Namespace, service.Spec.Name))
                 && !ServiceOptions.Schedule.IsSet(service.Spec))
                 continue;
-            var problem = service.Spec.Mode.IsJob ? JobProblems.Of(state, service, now) : OfUpdate(service, now);
+            var problem = service.Spec.Mode.IsJob
+                ? JobProblems.Of(state, service, now)
+                : OfUpdate(service, now) ?? JobProblems.OfSetupStep(state, service, now);
             if (problem is not null)
                 yield return problem;
         }
