@@ -102,6 +102,23 @@ internal sealed class RemovalOrderTests
         Assert.That(Plane.State.Revisions, Is.Empty);
     }
 
+    [Test]
+    public async Task The_end_of_a_wait_wakes_the_next_service_of_a_chain()
+    {
+        await StartAsync();
+        var db = Plane.State.ServiceNamed("db")!.Key;
+        await RemoveAsync("stack rm -d shop");
+        var (controller, before) = (new ServiceController(), Plane.State);
+        var wait = controller.Decide(new(before, Plane.Now, Plane.Ids), db).RequeueAt - Plane.Now;
+
+        Plane.RunAgents();
+        Plane.Settle();
+        var change = new StateChange(Plane.State, [.. before.Revisions.Keys.Select(key => new ChangedKey(Table.Revisions, key))]);
+
+        Assert.That(controller.KeysOf(change, before), Is.EqualTo(new[] { db }));
+        Assert.That(wait, Is.GreaterThan(TimeSpan.FromSeconds(1)), "a poll by each link makes a chain quadratic");
+    }
+
     private async Task StartAsync()
     {
         _shop = await CommandCluster.StartAsync();

@@ -7,12 +7,17 @@ internal static class Removal
     /// not reconciled when another service's task ends, so it polls at this interval.</summary>
     private static readonly TimeSpan DependentsPoll = TimeSpan.FromMilliseconds(250);
 
+    /// <summary><see cref="ServiceController"/> reconciles the service when a waiting dependent stops waiting. This
+    /// poll only finds a reused name and the end of the longest wait.</summary>
+    private static readonly TimeSpan ChainPoll = TimeSpan.FromSeconds(3);
+
     public static Decision Decide(TaskPlan plan, ServiceId service)
     {
         var lastRevision = plan.State.RevisionsOf(service).LastOrDefault();
         var awaitsDependents = lastRevision is not null && RemovalOrder.MustWait(plan.State, lastRevision, plan.Now);
         if (awaitsDependents)
-            plan.RequeueAt(plan.Now + DependentsPoll);
+            plan.RequeueAt(plan.Now
+                + (RemovalOrder.WaitingDependentOf(plan.State, lastRevision!) is null ? DependentsPoll : ChainPoll));
         foreach (var task in plan.Tasks.Where(task => !awaitsDependents || !RemovalOrder.MayKeepRunning(task)))
             plan.TryStop(task, StopCause.Removal, TaskState.Remove);
         Reaper.Apply(plan, historyLimit: 0); // deletes the tasks that have ended

@@ -38,6 +38,10 @@ public static class RemovalOrder
         last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < MaxWait && !IsNameReused(state, last)
         && Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, stop.RemovedAt, now));
 
+    /// <returns>a removed dependent that is itself waiting; null if there is none</returns>
+    public static ServiceId? WaitingDependentOf(StateSnapshot state, ServiceRevision last) =>
+        Dependents.RevisionsOf(state, last).FirstOrDefault(dependent => dependent.DeferredStop is not null)?.ServiceId;
+
     /// <summary>The IDs of removed services whose stop is deferred.</summary>
     public static IEnumerable<string> Waiting(StateSnapshot state) => state.ByService.Count == state.Services.Count
         ? [] // every service that has revisions still exists

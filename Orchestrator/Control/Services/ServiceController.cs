@@ -12,17 +12,21 @@ public sealed class ServiceController : IController
     /// <summary>The services that needed no change at their last reconciliation.</summary>
     private readonly HashSet<ServiceId> _steady = [];
 
+    /// <summary>By removed service, the removed services that wait for the end of its own wait.</summary>
+    private readonly Dictionary<ServiceId, HashSet<string>> _nextInChain = [];
+
     public string Name => "services";
 
     public TableSet Watches { get; } =
-        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Autoscalers);
+        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Autoscalers, Table.Revisions);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         _index.Update(change, before);
-        if (change.Keys is not { } keys)
-            return change.Snapshot.ServicesWithHistory; // includes removed services that still have tasks to stop
-        return keys.SelectMany(key => Affected(key, change.Snapshot, before));
+        if (change.Keys is { } keys)
+            return keys.SelectMany(key => Affected(key, change.Snapshot, before));
+        _nextInChain.Clear();
+        return change.Snapshot.ServicesWithHistory; // includes removed services that still have tasks to stop
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
@@ -33,6 +37,11 @@ public sealed class ServiceController : IController
             _steady.Add(id);
         else
             _steady.Remove(id);
+        if (context.State.Service(id) is null
+            && context.State.RevisionsOf(id).LastOrDefault() is { DeferredStop: not null } last
+            && RemovalOrder.WaitingDependentOf(context.State, last) is { } dependent
+            && !_nextInChain.TryAdd(dependent, [key]))
+            _nextInChain[dependent].Add(key);
         return ControllerDecision.Of(decision);
     }
 
@@ -40,6 +49,8 @@ public sealed class ServiceController : IController
     {
         Table.Services or Table.Autoscalers => [key.Key, .. DependentsOf(new ServiceId(key.Key), now, before)],
         Table.Tasks => AffectedByTask(key.Key, now, before),
+        Table.Revisions when before.Revisions.GetValueOrDefault(key.Key) is { DeferredStop: not null } last
+            && _nextInChain.Remove(last.ServiceId, out var next) => next,
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters when !HasOnlyNumberedNetwork(now.Cluster, before.Cluster) => now.ServicesWithHistory,
         _ => [],
