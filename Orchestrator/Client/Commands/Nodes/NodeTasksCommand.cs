@@ -16,11 +16,16 @@ internal static class NodeTasksCommand
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var filters = cli.Filters("id", "name", "label", "desired-state").ToList();
+        var nodes = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var name in cli.Arguments.Count == 0 ? [NameSearch.Self] : cli.Arguments)
-            filters.Add(new("node", (await NameSearch.NodeAsync(cli, name, ct)).Id));
+        {
+            var node = await NameSearch.NodeAsync(cli, name, ct);
+            nodes[node.Id] = NameSearch.NameOf(node);
+            filters.Add(new("node", node.Id));
+        }
         var named = !cli.IsOn("--no-resolve");
         var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(cli, ct), async view =>
-            (await TaskListing.RowsAsync(view.Cli, filters, named, ct))
+            (await TaskListing.RowsAsync(view.Cli, filters, named, ct, nodes))
                 .Select(row => named ? row with { Service = view.Qualify(row.Service) } : row), ct);
         TaskRows.Write(cli, [.. lists.SelectMany(rows => rows).OrderBy(row => row.Name, NaturalOrder.Instance)]);
     }

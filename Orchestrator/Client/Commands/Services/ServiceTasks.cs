@@ -16,13 +16,16 @@ internal static class ServiceTasks
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var filters = cli.Filters("id", "name", "node", "desired-state", "label").ToList();
-        var services = new List<string>();
-        var exitCode = await BatchRun.EachAsync(
-            cli, async name => services.Add((await NameSearch.ServiceAsync(cli, name, ct)).Id));
+        var services = new Dictionary<string, string>(StringComparer.Ordinal);
+        var exitCode = await BatchRun.EachAsync(cli, async name =>
+        {
+            var service = await NameSearch.ServiceAsync(cli, name, ct);
+            services[service.Id] = service.Spec.Name ?? service.Id;
+        });
         if (services.Count == 0)
             return exitCode;
-        filters.AddRange(services.Select(id => new KeyValuePair<string, string>("service", id)));
-        TaskRows.Write(cli, await TaskListing.RowsAsync(cli, filters, !cli.IsOn("--no-resolve"), ct));
+        filters.AddRange(services.Keys.Select(id => new KeyValuePair<string, string>("service", id)));
+        TaskRows.Write(cli, await TaskListing.RowsAsync(cli, filters, !cli.IsOn("--no-resolve"), ct, services));
         return exitCode;
     }
 }

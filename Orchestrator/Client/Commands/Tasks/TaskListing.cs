@@ -11,13 +11,15 @@ internal static class TaskListing
     private const int MaxIdsInFilter = 150;
 
     /// <param name="named">false shows the IDs of services and nodes instead</param>
+    /// <param name="known">the names of services and nodes that the caller has read already, by ID</param>
     public static async Task<IReadOnlyList<TaskRow>> RowsAsync(
-        Invocation cli, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
+        Invocation cli, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct,
+        IReadOnlyDictionary<string, string>? known = null)
     {
         var tasks = await cli.Api.ListTasksAsync(filters, ct);
         if (tasks.Count == 0)
             return [];
-        var names = await NamesAsync(cli, named ? tasks : [], ct);
+        var names = named ? await NamesAsync(cli, tasks, known, ct) : [];
         var hints = cli.Hints;
         foreach (var status in tasks.Select(task => task.Status).Where(status => status.Err is not null))
             status.Err = hints.Apply(status.Err!);
@@ -25,13 +27,13 @@ internal static class TaskListing
     }
 
     private static async Task<Dictionary<string, string>> NamesAsync(
-        Invocation cli, IReadOnlyList<TaskDto> tasks, CancellationToken ct)
+        Invocation cli, IReadOnlyList<TaskDto> tasks, IReadOnlyDictionary<string, string>? known, CancellationToken ct)
     {
-        var names = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var filter in FiltersFor(tasks.Select(task => task.ServiceId)))
+        var names = known?.ToDictionary(StringComparer.Ordinal) ?? new(StringComparer.Ordinal);
+        foreach (var filter in FiltersFor(tasks.Select(task => task.ServiceId).Except(names.Keys)))
             foreach (var service in await cli.Api.ListServicesAsync(filter, false, ct))
                 names[service.Id] = service.Spec.Name ?? service.Id;
-        foreach (var filter in FiltersFor(tasks.Select(task => task.NodeId)))
+        foreach (var filter in FiltersFor(tasks.Select(task => task.NodeId).Except(names.Keys)))
             foreach (var node in await cli.Api.ListNodesAsync(filter, ct))
                 names[node.Id] = NameSearch.NameOf(node);
         return names;

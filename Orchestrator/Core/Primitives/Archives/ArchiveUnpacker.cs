@@ -16,7 +16,8 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     private const UnixFileMode DefaultMode = DurableFile.OwnerOnlyDirectory | UnixFileMode.GroupRead
         | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
+    /// <summary>Whole pages: a write that ends inside a page makes the file system prepare that page twice.</summary>
+    private readonly byte[] _buffer = new byte[256 * 1024];
     private readonly string _temporary = $".swarmnet-{Path.GetRandomFileName()}";
     private readonly List<(string[] Path, TarEntry Entry)> _directories = [];
     private Target _target = new("", [], []);
@@ -172,7 +173,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         using var file = FileCalls.CreateFile(parent, _temporary) ?? throw FileCalls.Failure("create", FullPath(path));
         for (long written = 0; written < entry.Length;)
         {
-            var count = entry.DataStream?.Read(_buffer) ?? 0;
+            var count = entry.DataStream?.ReadAtLeast(_buffer, _buffer.Length, throwOnEndOfStream: false) ?? 0;
             if (count == 0)
                 throw EntryError(entry.Name, $"is truncated after {written} of {entry.Length} bytes");
             RandomAccess.Write(file, _buffer.AsSpan(0, count), written);

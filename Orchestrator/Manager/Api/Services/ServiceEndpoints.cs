@@ -46,6 +46,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
     private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http, "id", "name", "label", "mode", "runtime");
+        if (!filters.Keys.Any())
+            return state.Services.Values;
         return Candidates(state, filters).Where(service =>
             filters.AnyPrefix("id", service.Id.Value)
             && filters.AnyPrefix("name", service.Spec.Name)
