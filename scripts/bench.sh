@@ -3,8 +3,9 @@
 #
 #   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network, overlay, access, images, activation, failover,
-#                                    compose, footprint, move (these need root and dockerd), api, autoscale, daemon,
-#                                    gateway, growth, metrics, page, raft, scheduler, stack, fleet, micro
+#                                    commands, compose, footprint, move, nomad, kubernetes (these need root and
+#                                    dockerd), api, autoscale, daemon, gateway, growth, metrics, page, raft, scheduler,
+#                                    stack, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
@@ -15,7 +16,11 @@
 # stack: deploys 300 services, and small stacks over a round trip of 100 ms, beside a native build of the last release,
 # or the binary in SWARMNET_BENCH_BASELINE.
 #
-# growth: the cost of a deployment beside 3,000 services, and of the 1,000th deployment of a stack.
+# growth: the cost of a deployment beside 3,000 services, of the 1,000th deployment of a stack, and of a stack of 1,000.
+#
+# commands: everyday commands with 10 and with 1,000 services, beside Docker's client on Swarm mode.
+#
+# nomad, kubernetes: beside Nomad, and beside the control plane of Kubernetes. Both need micromamba.
 #
 # compose: stack deploy --build and a reboot, beside Docker Compose. Compose and BuildKit come from conda-forge and need
 # micromamba.
@@ -59,12 +64,12 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
   [footprint]=FootprintBenchmark [growth]=GrowthBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
-  [logs]=LogsBenchmark
+  [logs]=LogsBenchmark [commands]=CommandsBenchmark [nomad]=NomadBenchmark [kubernetes]=KubernetesBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network overlay access images activation api autoscale daemon gateway metrics page raft
-  scheduler stack growth compose failover footprint move)
+  scheduler stack growth compose failover footprint move commands nomad kubernetes)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -121,10 +126,13 @@ for name in "${names[@]}"; do
       export SWARMNET_BENCH_RELEASE ;;
     overlay) scripts/testing/build-releases.sh >&2
       scripts/testing/need-packages.sh nftables iproute2 conntrack busybox-static iperf3 wireguard-go wireguard-tools ;;
+    kubernetes) scripts/testing/need-packages.sh nftables iproute2 dnsmasq-base etcd-server
+      scripts/lab-cache kubernetes >/dev/null ;;
     gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;
-    start | lifecycle | network | access | images | activation | compose | failover | footprint | move | logs)
+    start | lifecycle | network | access | images | activation | compose | failover | footprint | move | logs | commands | nomad)
       scripts/testing/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/testing/need-packages.sh docker.io
+      [ "$name" != nomad ] || scripts/lab-cache nomad >/dev/null
       [ "$name" != network ] || scripts/testing/need-packages.sh iperf3
       [ "$name" != failover ] || scripts/lab-cache patroni >/dev/null
       [ "$name" != logs ] || scripts/testing/need-packages.sh rsyslog rsyslog-gnutls

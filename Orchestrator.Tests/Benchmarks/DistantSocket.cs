@@ -1,20 +1,33 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 
-namespace Orchestrator.Tests.Benchmarks.Stacks;
+namespace Orchestrator.Tests.Benchmarks;
 
-/// <summary>Relays a Unix socket, and delays the data of each direction by half the round-trip time.</summary>
+/// <summary>Relays a Unix or TCP socket, and delays the data of each direction by half the round-trip time.</summary>
 internal sealed class DistantSocket : IAsyncDisposable
 {
-    private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    private readonly Socket _listener;
     private readonly CancellationTokenSource _stop = new();
     private readonly TimeSpan _delay;
     private readonly Task _accepting;
 
     public DistantSocket(string path, string server, TimeSpan roundTrip)
+        : this(new UnixDomainSocketEndPoint(path), new UnixDomainSocketEndPoint(server), roundTrip)
+    {
+    }
+
+    /// <summary>Both ports are on loopback.</summary>
+    public DistantSocket(int port, int server, TimeSpan roundTrip)
+        : this(new IPEndPoint(IPAddress.Loopback, port), new IPEndPoint(IPAddress.Loopback, server), roundTrip)
+    {
+    }
+
+    private DistantSocket(EndPoint address, EndPoint server, TimeSpan roundTrip)
     {
         _delay = roundTrip / 2;
-        _listener.Bind(new UnixDomainSocketEndPoint(path));
+        _listener = new Socket(address.AddressFamily, SocketType.Stream, address is IPEndPoint ? ProtocolType.Tcp : default);
+        _listener.Bind(address);
         _listener.Listen();
         _accepting = AcceptAsync(server);
     }
@@ -27,7 +40,7 @@ internal sealed class DistantSocket : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task AcceptAsync(string server)
+    private async Task AcceptAsync(EndPoint server)
     {
         List<Task> relays = [];
         try
@@ -41,12 +54,14 @@ internal sealed class DistantSocket : IAsyncDisposable
         }
     }
 
-    private async Task RelayAsync(Socket client, string server)
+    private async Task RelayAsync(Socket client, EndPoint server)
     {
         using (client)
         {
-            using var upstream = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await upstream.ConnectAsync(new UnixDomainSocketEndPoint(server), _stop.Token);
+            using var upstream = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+            if (server is IPEndPoint)
+                client.NoDelay = upstream.NoDelay = true;
+            await upstream.ConnectAsync(server, _stop.Token);
             await Task.WhenAny(CopyAsync(client, upstream), CopyAsync(upstream, client));
         }
     }

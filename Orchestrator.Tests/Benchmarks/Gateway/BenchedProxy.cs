@@ -13,6 +13,7 @@ namespace Orchestrator.Tests.Benchmarks.Gateway;
 internal sealed class BenchedProxy : IAsyncDisposable
 {
     public const string Host = "site0.test";
+    public const string LargePath = "/large";
 
     private static readonly ServedCertificate Certificate = ProxyRig.Certificate(Host);
 
@@ -43,9 +44,16 @@ internal sealed class BenchedProxy : IAsyncDisposable
 
     private ImmutableArray<int> Pids => Programs.ChildrenOf(_process!.Id).Add(_process.Id);
 
-    /// <summary>Responds with 1 KB.</summary>
-    public static Task<BenchedProxy> BackendAsync() => StartAsync(proxy => proxy.Nginx(
-        workers: 1, $$"""server { listen 127.0.0.1:{{proxy.HttpPort}}; return 200 "{{new string('x', 1024)}}"; }"""));
+    /// <summary>Responds with 1 KB, and with 1 MB at <see cref="LargePath"/>.</summary>
+    public static Task<BenchedProxy> BackendAsync() => StartAsync(proxy =>
+    {
+        // The worker runs as another user.
+        File.SetUnixFileMode(proxy._directory.Path, File.GetUnixFileMode(proxy._directory.Path) | UnixFileMode.OtherExecute);
+        return proxy.Nginx(workers: 1, $$"""
+            server { listen 127.0.0.1:{{proxy.HttpPort}}; location / { return 200 "{{new string('x', 1024)}}"; }
+              location = {{LargePath}} { alias {{proxy.Write("large", new string('x', 1024 * 1024))}}; sendfile on; } }
+            """);
+    });
 
     public static Task<BenchedProxy> NginxAsync(int backend, int routes) => StartAsync(proxy => proxy.Nginx(
         Environment.ProcessorCount, $$"""
@@ -54,6 +62,7 @@ internal sealed class BenchedProxy : IAsyncDisposable
         proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host;
         proxy_set_header X-Forwarded-For $remote_addr; proxy_set_header X-Forwarded-Proto $scheme;
         proxy_set_header X-Forwarded-Host $host; proxy_set_header X-Real-IP $remote_addr;
+        proxy_max_temp_file_size 0; proxy_buffers 8 64k; proxy_buffer_size 64k;
         {{Each(routes, host => $$"""
             server { listen 127.0.0.1:{{proxy.HttpPort}}; listen 127.0.0.1:{{proxy.HttpsPort}} ssl http2; server_name {{host}};
               location / { proxy_pass http://backend; } }

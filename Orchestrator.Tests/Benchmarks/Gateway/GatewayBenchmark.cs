@@ -52,6 +52,7 @@ internal sealed partial class GatewayBenchmark
         var loaded = new Dictionary<string, (double Resident, double Anonymous)>();
         await CompareAsync("plain", all, proxy => KeepAliveAsync("http", proxy.HttpPort));
         await CompareAsync("tls", products, proxy => KeepAliveAsync("https", proxy.HttpsPort));
+        await CompareAsync("tls_1mb", products, proxy => LoadAsync("https", proxy.HttpsPort, $"--duration={Seconds}", isLarge: true));
         await CompareAsync("handshake", products, proxy => HandshakesAsync(proxy.HttpsPort));
         foreach (var (name, megabytes) in loaded)
             ReportMemory($"gateway.{name}.loaded", megabytes);
@@ -99,11 +100,11 @@ internal sealed partial class GatewayBenchmark
 
     /// <summary>The client offers one group and one cipher, so that every proxy performs the same cryptography.</summary>
     /// <returns>the number of requests</returns>
-    private static async Task<int> LoadAsync(string scheme, int port, string amount)
+    private static async Task<int> LoadAsync(string scheme, int port, string amount, bool isLarge = false)
     {
         var output = (await Programs.RunAsync(
-            "h2load", "--h1", $"--clients={Clients}", amount, "--groups=X25519", "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
-            $"--connect-to=127.0.0.1:{port}", $"{scheme}://{BenchedProxy.Host}:{port}/")).Succeeded();
+            "h2load", "--h1", $"--clients={(isLarge ? Clients / 4 : Clients)}", amount, "--groups=X25519", "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
+            $"--connect-to=127.0.0.1:{port}", $"{scheme}://{BenchedProxy.Host}:{port}{(isLarge ? BenchedProxy.LargePath : "/")}")).Succeeded();
         Assert.That(output, Does.Contain(" 0 failed, 0 errored").And.Contain(" 0 3xx, 0 4xx, 0 5xx"));
         if (scheme == "https")
             Assert.That(output, Does.Contain("TLSv1.3").And.Contain("Server Temp Key: X25519"));

@@ -19,7 +19,8 @@ internal sealed class EtcdGroup : IAsyncDisposable
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<Process> _members = [];
-    private readonly int[] _ports = ReservedPort.Next(2 * Members);
+    private readonly int[] _ports = ReservedPort.Next(3 * Members); // for clients, for peers, and of the relays
+    private readonly List<DistantSocket> _relays = [];
     private HttpClient[] _clients = [];
 
     private EtcdGroup()
@@ -30,16 +31,18 @@ internal sealed class EtcdGroup : IAsyncDisposable
 
     public IEnumerable<int> Pids => _members.Select(member => member.Id);
 
-    public static async Task<EtcdGroup> StartAsync()
+    /// <param name="roundTrip">between any two members</param>
+    public static async Task<EtcdGroup> StartAsync(TimeSpan roundTrip = default)
     {
         var group = new EtcdGroup();
         try
         {
             PeerCertificates.Write(group._directory.Path, IPAddress.Loopback);
+            for (var member = 0; member < Members && roundTrip > TimeSpan.Zero; member++)
+                group._relays.Add(new DistantSocket(group._ports[(2 * Members) + member], group._ports[Members + member], roundTrip));
             for (var member = 0; member < Members; member++)
                 group._members.Add(group.Launch(member));
-            var leader = await Eventually.Get("a leader of etcd", group.LeaderAsync, leader => leader >= 0);
-            group._clients = [.. Enumerable.Range(0, Connections).Select(_ => group.ClientOf(leader))];
+            await group.ConnectToLeaderAsync(except: -1);
             return group;
         }
         catch
@@ -66,6 +69,16 @@ internal sealed class EtcdGroup : IAsyncDisposable
             throw new AssertionException($"etcd does not put: {response}");
     }
 
+    /// <summary>Freezes the leader until its successor has accepted a value.</summary>
+    public async Task ReplaceFrozenLeaderAsync()
+    {
+        var frozen = await LeaderAsync(except: -1);
+        Programs.Kill(_members[frozen].Id, "STOP");
+        await ConnectToLeaderAsync(except: frozen);
+        await PutAsync(client: 0, bytes: 1);
+        Programs.Kill(_members[frozen].Id, "CONT");
+    }
+
     public async ValueTask DisposeAsync()
     {
         foreach (var client in _clients)
@@ -76,7 +89,20 @@ internal sealed class EtcdGroup : IAsyncDisposable
             await member.WaitForExitAsync();
             member.Dispose();
         }
+        foreach (var relay in _relays)
+            await relay.DisposeAsync();
         _directory.Dispose();
+    }
+
+    private async Task ConnectToLeaderAsync(int except)
+    {
+        using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        int leader;
+        while ((leader = await Eventually.Get("an answer of etcd", () => LeaderAsync(except), _ => true)) < 0)
+            await pause.WaitForNextTickAsync();
+        foreach (var client in _clients)
+            client.Dispose();
+        _clients = [.. Enumerable.Range(0, Connections).Select(_ => ClientOf(leader))];
     }
 
     private Process Launch(int member)
@@ -87,7 +113,7 @@ internal sealed class EtcdGroup : IAsyncDisposable
             "-c", $"exec \"$@\" >>'{_directory.Child($"log{member}")}' 2>&1 </dev/null", "sh", Programs.Find("etcd")!,
             "--name", $"m{member}", "--data-dir", _directory.Child($"m{member}"),
             "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+            "--listen-peer-urls", $"https://127.0.0.1:{_ports[Members + member]}", "--initial-advertise-peer-urls", peer,
             "--initial-cluster", string.Join(',', Enumerable.Range(0, Members).Select(other => $"m{other}={PeerUrl(other)}")),
             "--peer-client-cert-auth", "--peer-trusted-ca-file", _directory.Child(PeerCertificates.Authority),
             "--peer-cert-file", _directory.Child(PeerCertificates.Certificate),
@@ -96,7 +122,7 @@ internal sealed class EtcdGroup : IAsyncDisposable
         return Process.Start(start)!;
     }
 
-    private string PeerUrl(int member) => $"https://127.0.0.1:{_ports[Members + member]}";
+    private string PeerUrl(int member) => $"https://127.0.0.1:{_ports[((_relays.Count > 0 ? 2 : 1) * Members) + member]}";
 
     private HttpClient ClientOf(int member) => new(new SocketsHttpHandler())
     {
@@ -104,9 +130,9 @@ internal sealed class EtcdGroup : IAsyncDisposable
     };
 
     /// <summary>The leader's index, or -1 if there is no leader.</summary>
-    private async Task<int> LeaderAsync()
+    private async Task<int> LeaderAsync(int except)
     {
-        for (var member = 0; member < Members; member++)
+        foreach (var member in Enumerable.Range(0, Members).Where(member => member != except))
         {
             using var client = ClientOf(member);
             if ((await client.GetStringAsync("/metrics")).Contains("\netcd_server_is_leader 1"))

@@ -21,11 +21,12 @@ internal sealed class RaftGroupCommits
 
     internal static readonly bool WithPeers = Environment.GetEnvironmentVariable("SWARMNET_BENCH_PEERS") != "0";
 
-    [Test]
-    public async Task Rates_beside_etcd()
+    [TestCase("raft", 0), TestCase("raft.distant", 20)]
+    public async Task Rates_beside_etcd(string figures, int roundTripMs)
     {
-        await using var group = await RaftGroupHost.StartAsync(daemons: 2);
-        await using var etcd = WithPeers && EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync() : null;
+        var roundTrip = TimeSpan.FromMilliseconds(roundTripMs);
+        await using var group = await RaftGroupHost.StartAsync(daemons: 2, roundTrip);
+        await using var etcd = WithPeers && EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync(roundTrip) : null;
         var writers = await RaftGroupWriters.CreateAsync(group, Clients);
         var ours = new List<double>();
         var theirs = new List<double>();
@@ -42,14 +43,14 @@ internal sealed class RaftGroupCommits
             theirs.Add(other?.PerSecond ?? 0);
             await TestContext.Out.WriteLineAsync($"{load.PerSecond:0} commits/s, etcd {other?.PerSecond:0}");
         }
-        Figures.Report("raft.commits_per_s", Figures.Median(ours), "1/s");
+        Figures.Report($"{figures}.commits_per_s", Figures.Median(ours), "1/s");
         if (etcd is null)
         {
             await Console.Error.WriteLineAsync("etcd is not installed: nothing to compare with");
             return;
         }
-        Figures.Report("raft.etcd_commits_per_s", Figures.Median(theirs), "1/s");
-        Figures.Report("raft.vs_etcd.ratio", Ratio(ours, theirs), "");
+        Figures.Report($"{figures}.etcd_commits_per_s", Figures.Median(theirs), "1/s");
+        Figures.Report($"{figures}.vs_etcd.ratio", Ratio(ours, theirs), "");
     }
 
     /// <summary>Compares one client's latency with the minimum: a flush and two round trips.</summary>

@@ -17,14 +17,18 @@ internal sealed class RaftGroupHost : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly List<DaemonProcess> _daemons = [];
+    private readonly List<DistantSocket> _relays = [];
+    private readonly TimeSpan _roundTrip;
     private readonly LocalNode _node;
 
-    private RaftGroupHost()
+    private RaftGroupHost(TimeSpan roundTrip)
     {
+        _roundTrip = roundTrip;
+        var port = ReservedPort.Next();
         var options = new DaemonOptions
         {
             DataDirectory = DataPaths.Create(_directory.Child("data")), Hostname = "bench", Runtime = RuntimeChoice.Process,
-            Listen = new IPEndPoint(IPAddress.Loopback, 0), Advertise = "127.0.0.1",
+            Listen = new IPEndPoint(IPAddress.Loopback, port), Advertise = Advertise(port),
         };
         _node = new LocalNode(new HostContext(options, TimeProvider.System, NullLoggerFactory.Instance));
     }
@@ -50,9 +54,10 @@ internal sealed class RaftGroupHost : IAsyncDisposable
     public string Scratch => _directory.Path;
 
     /// <param name="daemons">number of managers besides the in-process one</param>
-    public static async Task<RaftGroupHost> StartAsync(int daemons)
+    /// <param name="roundTrip">between any two managers</param>
+    public static async Task<RaftGroupHost> StartAsync(int daemons, TimeSpan roundTrip = default)
     {
-        var host = new RaftGroupHost();
+        var host = new RaftGroupHost(roundTrip);
         try
         {
             await host._node.InitAsync(new InitCommand(), CancellationToken.None);
@@ -90,7 +95,9 @@ internal sealed class RaftGroupHost : IAsyncDisposable
     {
         var voters = Voters;
         var token = Store.Current.Cluster!.ManagerToken;
-        (await daemon.SwarmnetAsync("join", "--token", token, Address)).Succeeded();
+        var port = ReservedPort.Next();
+        (await daemon.SwarmnetAsync(
+            "join", "--token", token, "--listen-addr", $"127.0.0.1:{port}", "--advertise-addr", Advertise(port), Address)).Succeeded();
         await Eventually.True("a vote for the new manager", () => Voters > voters);
     }
 
@@ -120,6 +127,18 @@ internal sealed class RaftGroupHost : IAsyncDisposable
         foreach (var daemon in _daemons)
             await daemon.DisposeAsync();
         await _node.DisposeAsync();
+        foreach (var relay in _relays)
+            await relay.DisposeAsync();
         _directory.Dispose();
+    }
+
+    /// <returns>the address at which the other managers reach this port</returns>
+    private string Advertise(int port)
+    {
+        if (_roundTrip == TimeSpan.Zero)
+            return $"127.0.0.1:{port}";
+        var relay = ReservedPort.Next();
+        _relays.Add(new DistantSocket(relay, port, _roundTrip));
+        return $"127.0.0.1:{relay}";
     }
 }

@@ -32,6 +32,36 @@ internal sealed class RaftGroupLeaderLoss
         Figures.Report($"raft.leader_{name}_to_write_s.max", seconds.Max(), "s");
     }
 
+    /// <summary>The host of a frozen leader still acknowledges packets. Both have an election timeout of 1 s.</summary>
+    [Test]
+    public async Task Freeze_to_the_next_accepted_write()
+    {
+        await using var managers = new ThreeManagers();
+        await managers.StartAsync();
+        await using var etcd = RaftGroupCommits.WithPeers && EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync() : null;
+        List<double> ours = [], theirs = [];
+        for (var round = 0; round < (Kills + 1) / 2; round++)
+        {
+            var leader = await managers.LeaderAsync();
+            var start = Stopwatch.GetTimestamp();
+            Programs.Kill(leader.Pid, "STOP");
+            await WriteUnderNewLeaderAsync(managers.All.First(manager => manager != leader), leader.Hostname, $"s{round}");
+            ours.Add(Stopwatch.GetElapsedTime(start).TotalSeconds);
+            Programs.Kill(leader.Pid, "CONT");
+            if (etcd is not null)
+            {
+                start = Stopwatch.GetTimestamp();
+                await etcd.ReplaceFrozenLeaderAsync();
+                theirs.Add(Stopwatch.GetElapsedTime(start).TotalSeconds);
+            }
+            await managers.WaitCompleteAsync();
+        }
+        Figures.Report("raft.leader_freeze_to_write_s.median", Figures.Median(ours), "s");
+        Figures.Report("raft.leader_freeze_to_write_s.max", ours.Max(), "s");
+        if (etcd is not null)
+            Figures.Report("raft.etcd_leader_freeze_to_write_s.median", Figures.Median(theirs), "s");
+    }
+
     /// <summary>A stopping leader still accepts writes until it has transferred its leadership.</summary>
     private static async Task WriteUnderNewLeaderAsync(DaemonProcess manager, string oldLeader, string name)
     {

@@ -92,6 +92,40 @@ internal sealed class GrowthBenchmark
             $"environment: [VERSION={++version}, {string.Join(", ", Enumerable.Range(1, 80).Select(n => $"SETTING_{n}=some value"))}]");
     }
 
+    /// <summary>The manager's CPU time for a stack of 1,000 services, against one of 100.</summary>
+    [TestCase("flat"), TestCase("chain")]
+    public async Task A_stack_of_ten_times_the_size(string shape)
+    {
+        var size = BenchmarkSize.Of(100, smoke: 2);
+        var (small, large) = (await MeasureAsync(size, BenchmarkSize.Of(5, smoke: 1)), await MeasureAsync(10 * size, BenchmarkSize.Of(2, smoke: 1)));
+        foreach (var (step, cost) in large)
+        {
+            Figures.Report($"growth.{shape}.large_{step}_ms", cost, "ms");
+            Figures.Report($"growth.{shape}.tenfold_{step}", Ratio(cost, small[step]), "ratio");
+        }
+
+        async Task<Dictionary<string, double>> MeasureAsync(int services, int stacks)
+        {
+            await using var daemon = await StartAsync();
+            var (path, costs) = (Path.Combine(daemon.Scratch, "compose.yaml"), new Dictionary<string, double>());
+            for (var stack = 0; stack < stacks; stack++)
+                foreach (var step in (string[])["create", "update", "rollback", "rm"])
+                {
+                    await File.WriteAllLinesAsync(path, ["services:", .. Enumerable.Range(0, services).Select(n =>
+                        $"  s{n}: {{image: sleep, environment: [STEP={step}], deploy: {{replicas: 0}}"
+                        + (shape == "chain" && n > 0 ? $", depends_on: [s{n - 1}]}}" : "}"))]);
+                    string[] command = step is "rollback" or "rm" ? [step] : ["deploy", "--resolve-image", "never", "-c", path];
+                    var cost = await CpuPerCallAsync(daemon.Pid, 1, async _ =>
+                    {
+                        (await daemon.SwarmnetAsync(["stack", .. command, $"stack{stack}"])).Succeeded();
+                        await ProcessUsage.SettleAsync(daemon.Pid);
+                    });
+                    costs[step] = costs.GetValueOrDefault(step) + (cost / stacks);
+                }
+            return costs;
+        }
+    }
+
     private static async Task ReportMemoryAsync(string age, int pid)
     {
         Figures.Report($"growth.{age}_deployment_mb", ProcessUsage.Megabytes(pid, "Rss"), "MB");

@@ -24,7 +24,8 @@ internal static class LabTools
         return [$"DOCKER_CONFIG={config}", "DOCKER_BUILDKIT=1"];
     }
 
-    private static async Task<string> RequireAsync(string entry, string program)
+    /// <param name="entry">of <c>scripts/lab-cache</c></param>
+    public static async Task<string> RequireAsync(string entry, string program)
     {
         var cached = await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", entry);
         if (cached.ExitCode != 0)

@@ -22,6 +22,21 @@ internal static class ProcessUsage
     public static double CpuSeconds(int pid) =>
         File.ReadAllText($"/proc/{pid}/stat").Split(") ")[^1].Split(' ')[11..15].Sum(Number) / 100;
 
+    /// <summary>Waits for the work that follows a request: until the processes use less than a tenth of a core.</summary>
+    public static async Task SettleAsync(params int[] processes)
+    {
+        var (period, limit) = (TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(5));
+        using var timer = new PeriodicTimer(period);
+        for (var waited = TimeSpan.Zero; waited < limit; waited += period)
+        {
+            var before = processes.Sum(CpuSeconds);
+            await timer.WaitForNextTickAsync();
+            if (processes.Sum(CpuSeconds) - before < period.TotalSeconds / 10)
+                return;
+        }
+        Assert.Fail($"the processes are still busy after {limit}");
+    }
+
     /// <param name="field">of <c>smaps_rollup</c>, such as Rss, Pss or Anonymous</param>
     public static double Megabytes(int pid, string field) =>
         Number(Regex.Match(File.ReadAllText($"/proc/{pid}/smaps_rollup"), $@"\n{field}: +(\d+)").Groups[1].Value) / 1024;
