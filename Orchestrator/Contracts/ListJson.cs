@@ -7,12 +7,17 @@ namespace Orchestrator.Contracts;
 /// generated writers off. Specs are most of a list, and need no converter for writing.</summary>
 public static class ListJson
 {
+    /// <summary>Has the only setting of the API that affects how a spec is written. The generated writers run only if
+    /// the attribute of <see cref="SpecJson"/> states the same.</summary>
+    private static readonly SpecJson Specs =
+        new(new() { DefaultIgnoreCondition = WireJson.Default.Options.DefaultIgnoreCondition });
+
     private static readonly JsonSerializerOptions Options = new(WireJson.Default.Options)
     {
         Converters =
         {
-            new Writer<ServiceSpecDto>(SpecJson.Default.ServiceSpecDto),
-            new Writer<TaskSpecDto>(SpecJson.Default.TaskSpecDto),
+            new Writer<ServiceSpecDto>(Specs.ServiceSpecDto),
+            new Writer<TaskSpecDto>(Specs.TaskSpecDto),
         },
     };
 

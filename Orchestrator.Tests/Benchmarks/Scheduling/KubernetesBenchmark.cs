@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Benchmarks.Peers;
+namespace Orchestrator.Tests.Benchmarks.Scheduling;
 
 /// <summary>One manager beside one control plane of Kubernetes without client rate limits. Both flush to the same disk,
 /// and are called over TLS with a token. Their nodes are ready, but have no agent, so only the control planes work.

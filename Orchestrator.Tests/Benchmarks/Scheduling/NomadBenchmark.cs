@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Benchmarks.Peers;
+namespace Orchestrator.Tests.Benchmarks.Scheduling;
 
 /// <summary>swarmnet and Nomad on the same three hosts and engines, each with one server. Both are called over TCP on
 /// loopback. Nomad runs without TLS and ACLs, which is its default.</summary>

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Benchmarks.Peers;
+namespace Orchestrator.Tests.Benchmarks.Scheduling;
 
 /// <summary>What the benchmarks beside other orchestrators share.</summary>
 internal static class PeerHost
