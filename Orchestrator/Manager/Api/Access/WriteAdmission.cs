@@ -52,8 +52,6 @@ internal static class WriteAdmission
                 throw ApiException.Conflict(outage);
             if (KeptDatabases.Problem(state, service) is { } emptyStart)
                 throw ApiException.Conflict(emptyStart);
-            if (KeptImageFiles.Problem(state, service) is { } oldFiles)
-                throw ApiException.Conflict(oldFiles);
         }
         return changes;
     }

@@ -97,9 +97,8 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
         var (before, start) = (tracked.Volumes, time.GetTimestamp());
         tracked.Volumes =
         [
-            .. before.Zip(tracked.Checks!, (volume, check) => volume.IsWritten || !check.IsWritten()
-                ? volume
-                : volume with { IsWritten = true, HasImageFiles = check.HasImageFiles() }),
+            .. before.Zip(
+                tracked.Checks!, (volume, check) => volume with { IsWritten = volume.IsWritten || check.IsWritten() }),
         ];
         var byAge = Math.Clamp(
             (time.GetUtcNow() - tracked.StartedAt!.Value).Ticks / AgePerInterval, MinInterval.Ticks, MaxInterval.Ticks);
