@@ -24,12 +24,21 @@ internal sealed class ContainerChecks(EngineClient client)
     {
         foreach (var (containerId, main) in await MainProcessesOfAsync(port.Task, runtime, ct))
         {
-            var path = ProcFiles.Children(main.Parent).Where(sibling => sibling != main.Pid).Select(port.FindHolder)
-                .FirstOrDefault(found => !found.IsEmpty, []);
+            var path = ExecsBeside(main).Select(port.FindHolder).FirstOrDefault(found => !found.IsEmpty, []);
             if (!path.IsEmpty)
                 return await IsCheckAsync(containerId, path, ct);
         }
         return false;
+    }
+
+    /// <summary>An exec starts as a child of runc, and becomes a sibling when runc exits. That may happen between the
+    /// listing and the search below runc, so the siblings are listed again after that search.</summary>
+    private static IEnumerable<int> ExecsBeside(ProcEntry main)
+    {
+        HashSet<int> seen = [main.Pid];
+        for (var pass = 0; pass == 0 || (pass == 1 && seen.Count > 1); pass++)
+            foreach (var sibling in ProcFiles.Children(main.Parent).Where(seen.Add))
+                yield return sibling;
     }
 
     private async Task<MainProcess[]> MainProcessesOfAsync(TaskId task, IContainerRuntime runtime, CancellationToken ct)
