@@ -10,7 +10,7 @@ internal sealed class ImageVolumeLabTests
     public async Task StartAsync()
     {
         _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2);
-        await Task.WhenAll(from host in (int[])[1, 2] from version in (int[])[1, 2, 3] select BuildAsync(host, version));
+        await Task.WhenAll(from host in (int[])[1, 2] from version in (int[])[0, 1, 2, 3] select BuildAsync(host, version));
     }
 
     [OneTimeTearDown]
@@ -30,6 +30,8 @@ internal sealed class ImageVolumeLabTests
         await Task.WhenAll(UpdateAsync("code", "app:2"), UpdateAsync("cache", "app:2"));
         Assert.That(await ReadAsync("code", "-n", "blue"), Is.EqualTo("2"));
         Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("saved 1"));
+        var refused = await _cluster.RunAsync("service", "update", "-n", "blue", "--no-resolve-image", "--image", "app:0", "cache");
+        Assert.That(refused.Errors, Does.Contain("would hide those of the new one"));
         await UpdateAsync("cache", "app:3");
         Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("3"), "this image declares no volume");
 

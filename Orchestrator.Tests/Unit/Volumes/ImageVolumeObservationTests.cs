@@ -47,6 +47,26 @@ internal sealed class ImageVolumeObservationTests
         Assert.That(check.IsWritten(), Is.EqualTo(isWritten));
     }
 
+    [TestCase("echo 1 >env.js", true), TestCase("echo 1 >>src/index.php", false), TestCase("rm src/index.php", false)]
+    [TestCase("rm src/index.php; touch -d 2021-01-01 src/unpacked", false)]
+    public async Task An_unchanged_file_is_still_that_of_the_image(string script, bool hasImageFiles)
+    {
+        Directory.CreateDirectory(Volume);
+        var createdAt = NextFileTime();
+        Directory.CreateDirectory($"{Volume}/src");
+        await File.WriteAllTextAsync($"{Volume}/src/index.php", "code");
+        await File.WriteAllTextAsync($"{Volume}/.keep", "");
+        File.SetLastWriteTimeUtc($"{Volume}/src/index.php", BuildTime);
+        File.SetLastWriteTimeUtc($"{Volume}/.keep", BuildTime);
+        var startedAt = NextFileTime();
+        NextFileTime();
+
+        using var shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", script]) { WorkingDirectory = Volume })!;
+        await shell.WaitForExitAsync();
+
+        Assert.That(new VolumeWriteCheck(Volume, createdAt, startedAt, []).HasImageFiles(), Is.EqualTo(hasImageFiles));
+    }
+
     [Test]
     public void A_volume_that_cannot_be_read_counts_as_written() =>
         Assert.That(new VolumeWriteCheck(Volume, default, default, []).IsWritten());

@@ -8,6 +8,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
@@ -30,6 +31,7 @@ internal sealed class ImageVolumeTests
     private readonly Dictionary<TaskId, string> _mounted = [];
     private readonly HashSet<string> _written = [];
     private bool _isDatabase;
+    private bool _hasImageFiles;
     private bool _writesWhenStopped;
     private ServiceId _app;
 
@@ -169,6 +171,29 @@ internal sealed class ImageVolumeTests
 
         Assert.That(() => WriteAdmission.AdmitServices(State, [Change.Update(next)]),
             isRefused ? Throws.Exception.Message.Contains("has its database in volume app.data-1") : Throws.Nothing);
+    }
+
+    [TestCase("app:2", null, true, false, true), TestCase("app:1", null, true, false, false)]
+    [TestCase("app:2", null, false, false, false), TestCase("app:2", null, true, true, false)]
+    [TestCase("app:2", "", true, false, false), TestCase("app:2", "app.data-{{.Task.Slot}}", true, false, false)]
+    [TestCase("app:undeclared", null, true, false, false), TestCase("app:unknown", null, true, false, true)]
+    public async Task A_new_image_is_not_hidden_by_the_files_of_the_old_one(string image, string? source, bool hasImageFiles, bool isDatabase, bool isRefused)
+    {
+        (_isDatabase, _hasImageFiles) = (isDatabase, hasImageFiles);
+        CreateAndWrite();
+        var old = State.Service(_app)!;
+        var spec = old.Spec with { Template = old.Spec.Template.MapContainers(container => container with { Image = image, Env = ["A=1"] }) };
+        var next = source is null ? spec : VolumeCluster.Mounting(spec, new Mount { Type = MountType.Volume, Source = source, Target = "/data" });
+        var store = new StateStore();
+        store.Reset(State);
+        var manager = new ManagerContext(store, null!, null!, null!, TimeProvider.System, null!)
+        {
+            Stats = null!, Streams = null!,
+            FindImageVolumes = (_, name, _, _) => Task.FromResult<IReadOnlyList<string>?>(name switch { "app:unknown" => null, "app:undeclared" => ["/other"], _ => ["/data/"] }),
+        };
+
+        await Assert.ThatAsync(() => KeptImageFiles.RequireNoneAsync(manager, old, next, "", CancellationToken.None),
+            isRefused ? Throws.Exception.Message.Contains("would hide those of the new one").And.Message.Contains("app.data-{{.Task.Slot}}") : Throws.Nothing);
     }
 
     [TestCase(true, false, true), TestCase(true, true, false), TestCase(false, false, false)]
@@ -680,6 +705,6 @@ internal sealed class ImageVolumeTests
             return [];
         if (_writesWhenStopped && state.IsTerminal())
             _written.Add(anonymous);
-        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase }];
+        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase, HasImageFiles = _hasImageFiles }];
     }
 }

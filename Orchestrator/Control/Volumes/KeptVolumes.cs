@@ -135,7 +135,7 @@ public static class KeptVolumes
     private static IEnumerable<Volume> Mounted(StateSnapshot state, ServiceSpec spec, IEnumerable<Volume> copies) =>
         copies.Any() && ApplyTo(state, spec) ? copies.Where(copy => IsUncovered(spec.Template, copy.Owner!)) : [];
 
-    internal static bool IsUncovered(TaskTemplate template, ImageVolumeOwner owner) =>
+    public static bool IsUncovered(TaskTemplate template, ImageVolumeOwner owner) =>
         ContainerOf(template, owner)?.Mounts.All(mount => MountSources.Normalize(mount.Target) != owner.Path) == true;
 
     /// <returns>null if the template lacks that sidecar</returns>

@@ -8,6 +8,7 @@ using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Metrics;
 using Orchestrator.Manager.Api.Traffic;
 using Orchestrator.Manager.Api.WebUi;
@@ -16,6 +17,8 @@ namespace Orchestrator.Manager.Api;
 
 public sealed class ApiContext : IDisposable
 {
+    private readonly ImageVolumeLookup _findImageVolumes;
+
     private volatile ManagerContext? _manager;
 
     /// <summary>Cancelled when the manager is replaced or removed.</summary>
@@ -26,6 +29,8 @@ public sealed class ApiContext : IDisposable
         (Node, Registries) = (node, registries);
         Metrics = new MetricsReport(this);
         Engines = new EngineDirectory(this);
+        _findImageVolumes =
+            (manager, name, auth, ct) => new ImageLookups(this).TryVolumesAsync(manager, name, auth, ct);
     }
 
     public ILocalNode Node { get; }
@@ -108,7 +113,10 @@ public sealed class ApiContext : IDisposable
         manager.RequireNamespace();
         if (http.Features.Get<AdoptedView>() is { } view)
             manager = manager with { Time = view.Time, Reports = view.Reports };
-        return manager with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
+        return manager with
+        {
+            Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort, FindImageVolumes = _findImageVolumes,
+        };
     }
 
     /// <exception cref="ApiException">this node is not an active manager</exception>

@@ -7,6 +7,7 @@ using Orchestrator.Core.Plugins;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Api.Usage;
@@ -92,6 +93,10 @@ public sealed record ManagerContext(
     internal NodeReports Reports { get => field ?? (Leader is null ? NodeReports.Assumed : NodeReports.None); init; }
 
     internal int? TlsPort { get; init; }
+
+    /// <summary>Outside of a request, no image is found.</summary>
+    internal ImageVolumeLookup FindImageVolumes { get; init; } =
+        static (_, _, _, _) => Task.FromResult<IReadOnlyList<string>?>(null);
 
     /// <summary>Outside of a request, nothing is kept between searches.</summary>
     internal PathSearch PathSearch { get => field ?? new(); private init; }

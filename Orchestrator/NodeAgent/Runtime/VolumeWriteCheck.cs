@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 internal sealed class VolumeWriteCheck(
     string directory, DateTimeOffset createdAt, DateTimeOffset startedAt, IEnumerable<string> mountPoints)
 {
-    private const uint TypeMask = 0xf000, DirectoryType = 0x4000;
+    private const uint TypeMask = 0xf000, DirectoryType = 0x4000, FileType = 0x8000;
 
     private readonly string[] _mountPoints = [.. mountPoints.Select(path => Path.Join(directory, path))];
 
@@ -18,6 +18,16 @@ internal sealed class VolumeWriteCheck(
 
     /// <summary>Ends at the first change. What cannot be read may be data, so it counts as written.</summary>
     public bool IsWritten() => FileErrors.OrElse(() => IsWritten(directory), true);
+
+    /// <summary>Whether a file with content is still as Docker copied it from the image.</summary>
+    public bool HasImageFiles() => FileErrors.OrElse(() => HasImageFiles(directory), false);
+
+    private bool HasImageFiles(string path) => StatusOf(path) is { } status && (status.Mode & TypeMask) switch
+    {
+        DirectoryType => Directory.GetFileSystemEntries(path).Except(_mountPoints).Any(HasImageFiles),
+        FileType => status.Size > 0 && !IsModifiedAfter(status, createdAt) && !IsNew(status),
+        _ => false,
+    };
 
     private bool IsWritten(string path)
     {

@@ -51,9 +51,13 @@ public sealed record ImageVolume
     /// <summary>The container runs PostgreSQL, MySQL or MongoDB.</summary>
     [Key(4)] public bool IsOfDatabase { get; init; }
 
+    /// <summary>At the first write, the volume still had a file that Docker copied from the image.</summary>
+    [Key(5)] public bool HasImageFiles { get; init; }
+
     public ImageVolumeOwner OwnerIn(string service, int slot) => new()
     {
         Service = service, Slot = slot, Container = Container, Path = Path, IsDatabase = IsOfDatabase,
+        HasImageFiles = HasImageFiles,
     };
 }
 
@@ -75,22 +79,25 @@ public sealed record ImageVolumeOwner
     /// <inheritdoc cref="ImageVolume.IsOfDatabase"/>
     [Key(4)] public bool IsDatabase { get; init; }
 
+    /// <inheritdoc cref="ImageVolume.HasImageFiles"/>
+    [Key(5)] public bool HasImageFiles { get; init; }
+
     /// <summary>Without a namespace prefix. Compose's semantics give such a volume the same name.</summary>
     public string VolumeName() =>
         PathNames.AnonymousVolumeOf(Container.Length > 0 ? $"{Service}.{Container}" : Service, Path)
         + (Slot > 0 ? $"-{Slot}" : "");
 
     /// <summary>One line, for a volume's identity file and the tags of its snapshots.</summary>
-    public string ToText() => string.Join('\t', Service, Slot, Container, Path, IsDatabase);
+    public string ToText() => string.Join('\t', Service, Slot, Container, Path, IsDatabase, HasImageFiles);
 
     /// <returns>null if the text is malformed</returns>
     public static ImageVolumeOwner? FromText(string text) =>
-        text.Split('\t') is [var service, var number, var container, var path, var isDatabase]
+        text.Split('\t') is [var service, var number, var container, var path, var isDatabase, var hasImageFiles]
         && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var slot)
             ? new()
             {
                 Service = service, Slot = slot, Container = container, Path = path,
-                IsDatabase = isDatabase == bool.TrueString,
+                IsDatabase = isDatabase == bool.TrueString, HasImageFiles = hasImageFiles == bool.TrueString,
             }
             : null;
 }

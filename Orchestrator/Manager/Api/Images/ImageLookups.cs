@@ -5,6 +5,10 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
+/// <returns>the paths of an image's <c>VOLUME</c> instructions; null if the image cannot be read</returns>
+internal delegate Task<IReadOnlyList<string>?> ImageVolumeLookup(
+    ManagerContext manager, string name, string? auth, CancellationToken ct);
+
 /// <summary>Looks images up for one request, each only once.</summary>
 /// <remarks>Each <c>auth</c> is the value of a <see cref="RegistryHeader"/>; null uses the stored credentials.
 /// </remarks>
@@ -57,6 +61,21 @@ internal sealed class ImageLookups(ApiContext context)
     public Task<IReadOnlyList<string>> VolumesAsync(
         ManagerContext manager, string name, string? auth, CancellationToken ct) =>
         _volumes.GetOrAdd((manager.Namespace, name), _ => FindVolumesAsync(manager, name, auth, ct));
+
+    /// <inheritdoc cref="ImageVolumeLookup"/>
+    public async Task<IReadOnlyList<string>?> TryVolumesAsync(
+        ManagerContext manager, string name, string? auth, CancellationToken ct)
+    {
+        try
+        {
+            return await VolumesAsync(manager, name, auth, ct);
+        }
+        catch (Exception e) when (
+            e is RegistryException or ApiException { Status: not StatusCodes.Status503ServiceUnavailable })
+        {
+            return null;
+        }
+    }
 
     private Task<RegistryImage> FindAsync(
         ManagerContext manager, ImageName image, string? auth, CancellationToken ct) =>

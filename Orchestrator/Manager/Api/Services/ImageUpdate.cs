@@ -6,6 +6,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Stacks;
+using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -41,6 +42,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         };
         if (!response.Changed)
             return response;
+        await KeptImageFiles.RequireNoneAsync(manager, service, WithImage(service.Spec, found), "", ct);
         List<string>? warnings = null;
         var verdicts = await OneShotWrites.CommitAsync(
             manager, async target => warnings = await WriteAsync(target, webhook, before, found, ct),

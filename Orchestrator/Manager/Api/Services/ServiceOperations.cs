@@ -10,6 +10,7 @@ using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Upgrades;
+using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
 using Orchestrator.Manager.Problems;
 
@@ -50,6 +51,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(Complete(body, before, stored));
         await CopiedProjects.RequireNoSwitchAsync(manager, stored, spec, ct);
+        await KeptImageFiles.RequireNoneAsync(manager, stored, spec, authOf(stored), ct);
         var writeWarnings = await ServiceWrites.UpdateAsync(manager, target, spec, authOf, ct, options.IsDeployment);
         // A deployment replaces the whole spec, which may affect maintenance pages. It also updates the migrations,
         // whereas an update of one service leaves them behind. Docker's client may be running "stack deploy".

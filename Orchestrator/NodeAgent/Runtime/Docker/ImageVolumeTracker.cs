@@ -97,8 +97,9 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
         var (before, start) = (tracked.Volumes, time.GetTimestamp());
         tracked.Volumes =
         [
-            .. before.Zip(
-                tracked.Checks!, (volume, check) => volume with { IsWritten = volume.IsWritten || check.IsWritten() }),
+            .. before.Zip(tracked.Checks!, (volume, check) => volume.IsWritten || !check.IsWritten()
+                ? volume
+                : volume with { IsWritten = true, HasImageFiles = check.HasImageFiles() }),
         ];
         var byAge = Math.Clamp(
             (time.GetUtcNow() - tracked.StartedAt!.Value).Ticks / AgePerInterval, MinInterval.Ticks, MaxInterval.Ticks);

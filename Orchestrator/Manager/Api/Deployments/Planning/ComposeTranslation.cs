@@ -29,17 +29,9 @@ internal sealed class ComposeTranslation(StackChanges changes, ImageLookups look
     {
         if (changes.BuiltImages.GetValueOrDefault(image ?? "") is { } built)
             return built;
-        if (!ImageName.TryParse(image, out _) || !ImageLookups.RunsContainers(changes.State))
-            return [];
-        try
-        {
-            return await lookups.VolumesAsync(changes.Manager, image!, change.RegistryAuth, ct);
-        }
-        catch (Exception e) when (
-            e is RegistryException or ApiException { Status: not StatusCodes.Status503ServiceUnavailable })
-        {
-            return null;
-        }
+        return ImageName.TryParse(image, out _) && ImageLookups.RunsContainers(changes.State)
+            ? await lookups.TryVolumesAsync(changes.Manager, image!, change.RegistryAuth, ct)
+            : [];
     }
 
     /// <summary>An image that cannot be read keeps the volumes that its service has. The managers keep its other
