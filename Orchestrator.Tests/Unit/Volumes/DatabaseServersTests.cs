@@ -28,6 +28,23 @@ public sealed class DatabaseServersTests
         Assert.That(kind, Is.EqualTo(isServer ? DatabaseKind.Postgres : DatabaseKind.None));
     }
 
+    [TestCase("sh|-c|while :; do pg_dump -h db -U postgres >/backups/daily.sql; sleep 9; done", "/backups", false)]
+    [TestCase("pg_dump|-f|/backups/daily.sql", "/backups", false)]
+    [TestCase("sh|-c|pg_dump -h db >/dump.sql", "/var/lib/postgresql/data", true)]
+    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; exec postgres", "/pg", true)]
+    [TestCase("sh|-c|pg_ctl start; pg_dump >/pg/dump.sql", "/pg", true)]
+    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; /start.sh", "/pg", true)]
+    [TestCase("/start", "/pg", true)]
+    public void A_command_that_only_takes_dumps_claims_no_mount(string args, string target, bool hasClaim)
+    {
+        ContainerSpec container = new()
+        {
+            Image = "postgres:17", Args = [.. Words(args)], Mounts = [new() { Type = MountType.Volume, Source = "data", Target = target }],
+        };
+        var defaults = ImageDefaults.Of(new() { Name = "backup", Template = new() { Container = container } });
+        Assert.That(defaults.Claims.Any(claim => claim.Scope == ClaimScope.Replica), Is.EqualTo(hasClaim));
+    }
+
     [TestCase("postgres:17", "", "/other", DatabaseKind.Postgres)]
     [TestCase("postgres:17", "pg_dump", "/var/lib/postgresql/data", DatabaseKind.None)]
     [TestCase("shop/db", "", "/var/lib/postgresql/data/", DatabaseKind.Postgres)]
