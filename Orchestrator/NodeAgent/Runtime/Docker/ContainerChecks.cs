@@ -24,7 +24,8 @@ internal sealed class ContainerChecks(EngineClient client)
     {
         foreach (var (containerId, main) in await MainProcessesOfAsync(port.Task, runtime, ct))
         {
-            var path = ExecsBeside(main).Select(port.FindHolder).FirstOrDefault(found => !found.IsEmpty, []);
+            var path = ExecsBeside(main.Pid, () => ProcFiles.Children(main.Parent)).Select(port.FindHolder)
+                .FirstOrDefault(found => !found.IsEmpty, []);
             if (!path.IsEmpty)
                 return await IsCheckAsync(containerId, path, ct);
         }
@@ -33,11 +34,11 @@ internal sealed class ContainerChecks(EngineClient client)
 
     /// <summary>An exec starts as a child of runc, and becomes a sibling when runc exits. That may happen between the
     /// listing and the search below runc, so the siblings are listed again after that search.</summary>
-    private static IEnumerable<int> ExecsBeside(ProcEntry main)
+    internal static IEnumerable<int> ExecsBeside(int main, Func<IEnumerable<int>> listSiblings)
     {
-        HashSet<int> seen = [main.Pid];
+        HashSet<int> seen = [main];
         for (var pass = 0; pass == 0 || (pass == 1 && seen.Count > 1); pass++)
-            foreach (var sibling in ProcFiles.Children(main.Parent).Where(seen.Add))
+            foreach (var sibling in listSiblings().Where(seen.Add))
                 yield return sibling;
     }
 
