@@ -2,6 +2,7 @@ using System.CommandLine;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Logs;
+using Orchestrator.Client.Syntax;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
@@ -33,7 +34,9 @@ internal static class PodLogsCommand
         var lines = LogView.Selection(cli);
         var isQualified = cli.Arguments[0].Contains('/', StringComparison.Ordinal);
         var name = isQualified ? KubeName.Parse(cli.Arguments)[0] : new KubeName(KubeKind.Pod, cli.Arguments[0]);
-        var services = await cli.Api.ListServicesAsync(null, withStatus: false, ct);
+        // A workload may have another name than its service.
+        var filters = name.Kind == KubeKind.Pod ? FilterSyntax.ToJson([new("name", name.Name)]) : null;
+        var services = await cli.Api.ListServicesAsync(filters, withStatus: false, ct);
         var workload = name.Kind != KubeKind.Pod ? KubeWorkload.Find(services, name).Service
             : services.FirstOrDefault(service => service.Spec.Name == name.Name);
         if (workload is not null)
