@@ -65,7 +65,8 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
   [footprint]=FootprintBenchmark [growth]=GrowthBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
   [logs]=LogsBenchmark [commands]=CommandsBenchmark [nomad]=NomadBenchmark [kubernetes]=KubernetesBenchmark
-  [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
+  [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [raft]=RaftGroup
+  [page]="PageBenchmark PageGrowthBenchmark"
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network overlay access images activation api autoscale daemon gateway metrics page raft
