@@ -16,7 +16,9 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
     public List<string> Warnings { get; } = [];
 
     /// <summary>The paths whose <see cref="PathFacts"/> the decision needs.</summary>
-    public IEnumerable<string> ToExamine => Members.SelectMany(NewPathsOf).Select(path => path.Source).Distinct();
+    public IEnumerable<string> ToExamine =>
+        Members.Where(member => member.Template.HasMounts()).SelectMany(NewPathsOf).Select(path => path.Source)
+            .Distinct();
 
     private List<ServiceSpec> Members => field ??= [spec, .. UnplacedPeers()];
 

@@ -58,17 +58,17 @@ public static class IneffectiveLabels
 
     public static IEnumerable<string> Of(ServiceSpec spec, ServiceSpec? stored = null)
     {
-        foreach (var label in Added(spec.Labels, stored?.Labels).Except(OfServices))
+        foreach (var label in Added(spec.Labels, stored?.Labels).NotIn(OfServices))
             yield return Describe("service", label, ServiceLabels);
         // Files often give a service and its containers the same labels; the option then applies.
         var main = spec.Template.Container.Labels;
-        foreach (var label in Added(main, stored?.Template.Container.Labels, spec.Labels).Except(OfContainers))
+        foreach (var label in Added(main, stored?.Template.Container.Labels, spec.Labels).NotIn(OfContainers))
             if (ServiceOptions.Find(label) is not { AllowedOnContainer: true })
                 yield return DescribeOnContainer(spec, label);
         foreach (var item in spec.Template.PodContainers())
         {
             var (labels, before) = (item.Container.Labels, stored?.Template.PodContainer(item.Name)?.Container.Labels);
-            foreach (var label in Added(labels, before, item.Options).Except(OfContainers))
+            foreach (var label in Added(labels, before, item.Options).NotIn(OfContainers))
                 if (PerContainerOptions.Contains(label))
                     yield return $"container {item.Name}: container label {label} has no effect: set it as an option "
                         + "of the container";
@@ -76,7 +76,7 @@ public static class IneffectiveLabels
                     yield return $"container {item.Name}: {DescribeOnContainer(spec, label)}";
         }
         foreach (var mount in spec.Template.AllMounts())
-            foreach (var label in Added(mount.Volume?.Labels, [.. VolumeLabelsOf(stored)]).Except(OfVolumes))
+            foreach (var label in Added(mount.Volume?.Labels, [.. VolumeLabelsOf(stored)]).NotIn(OfVolumes))
                 yield return $"mount {mount.Target}: {Describe("volume", label, [])}";
     }
 
@@ -105,6 +105,10 @@ public static class IneffectiveLabels
         where IsOwn(label.Key)
         where !Array.Exists(others, other => other?.GetValueOrDefault(label.Key) == label.Value)
         select label.Key;
+
+    /// <summary>Unlike <c>Except</c>, it does not copy the set.</summary>
+    private static IEnumerable<string> NotIn(this IEnumerable<string> labels, FrozenSet<string> known) =>
+        labels.Where(label => !known.Contains(label));
 
     private static bool HasCandidate(ImmutableSortedDictionary<string, string> labels, FrozenSet<string> known)
     {

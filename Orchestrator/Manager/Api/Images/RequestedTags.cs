@@ -13,10 +13,9 @@ internal static class RequestedTags
     /// <param name="stored">null for a new service</param>
     /// <exception cref="ApiException">the service's registry cannot resolve the tag</exception>
     public static async Task ResolveAsync(
-        ApiContext context, HttpContext http, ServiceSpecDto body, ServiceSpec? stored)
+        ApiContext context, ManagerContext manager, HttpContext http, ServiceSpecDto body, ServiceSpec? stored)
     {
-        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
-        var (state, task) = (manager.State, body.TaskTemplate);
+        var (state, task, ct) = (manager.State, body.TaskTemplate, http.RequestAborted);
         foreach (var container in task is not null && ImageCatalog.HasCopies(state) ? task.Containers() : [])
         {
             if (!ImageName.TryParse(container.Image, out var name)

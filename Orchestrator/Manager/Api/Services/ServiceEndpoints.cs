@@ -96,25 +96,25 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var services = new ServiceOperations(context.RequireManager(http));
+        var manager = context.RequireManager(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        await RequestedTags.ResolveAsync(context, http, body, stored: null);
-        var dto = await services.CreateAsync(
+        await RequestedTags.ResolveAsync(context, manager, http, body, stored: null);
+        var dto = await new ServiceOperations(manager).CreateAsync(
             body, RegistryHeader.Text(http), http.Flag("mayFinish"), http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceCreateResponseDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var services = new ServiceOperations(context.RequireManager(http));
+        var manager = context.RequireManager(http);
         var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
         var options = ServiceUpdateOptions.Parse(http.Argument, RegistryHeader.Text(http));
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var stored = Lookups.Service(context.RequireManager(http).State, target.Name).Spec;
+        var stored = Lookups.Service(manager.State, target.Name).Spec;
         var api = http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest;
         NewerFields.Restore(body.TaskTemplate?.ContainerSpec, stored.Template.Container, api);
-        await RequestedTags.ResolveAsync(context, http, body, stored);
-        var warnings = await services.UpdateAsync(target, body, options, http.RequestAborted);
+        await RequestedTags.ResolveAsync(context, manager, http, body, stored);
+        var warnings = await new ServiceOperations(manager).UpdateAsync(target, body, options, http.RequestAborted);
         var dto = new ServiceUpdateResponseDto { Warnings = Wire.OrNull([.. warnings]) };
         await Respond.JsonAsync(http, dto, WireJson.Default.ServiceUpdateResponseDto);
     }

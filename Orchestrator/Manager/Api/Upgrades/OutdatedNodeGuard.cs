@@ -25,9 +25,10 @@ internal static class OutdatedNodeGuard
     /// <inheritdoc cref="Require"/>
     public static void RequireForAccessRules(StateSnapshot state, ServiceSpec spec)
     {
-        var stored = state.ServiceNamed(spec.Name)?.Spec;
-        foreach (var rule in AccessRulesOf(spec).Except(stored is null ? [] : AccessRulesOf(stored)))
+        foreach (var rule in AccessRulesOf(spec))
         {
+            if (state.ServiceNamed(spec.Name) is { } stored && AccessRulesOf(stored.Spec).Contains(rule))
+                continue;
             var nodes = NetworkPolicyOptions.All.Contains(rule)
                 ? LiveNodesOf(state)
                 : LiveNodesOf(state).Where(GatewayPorts.PlacementOf(state).Includes);
