@@ -36,8 +36,9 @@ internal sealed class NetworkMaintenance(
     internal void Invalidate() => _requiredGeneration++;
 
     /// <param name="fullCheck">check everything even if <see cref="IsComplete"/></param>
+    /// <param name="rulesMayHaveChanged">those of the host's firewall, since the last full check</param>
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
-    internal async Task<NetworkView?> RunAsync(bool fullCheck, CancellationToken ct)
+    internal async Task<NetworkView?> RunAsync(bool fullCheck, bool rulesMayHaveChanged, CancellationToken ct)
     {
         var generation = _requiredGeneration;
         if (applied() is not { View: var view } desired)
@@ -48,7 +49,8 @@ internal sealed class NetworkMaintenance(
             await _helper.EnsureAsync(ct);
             return view;
         }
-        await Task.WhenAll(_helper.EnsureAsync(ct), Firewall.OpenAsync(view, ct));
+        var isOpen = IsComplete && !rulesMayHaveChanged && Firewall.WasOpenedFor(view);
+        await Task.WhenAll(_helper.EnsureAsync(ct), isOpen ? Task.CompletedTask : Firewall.OpenAsync(view, ct));
         var resolvers = DnsServers.NftSetScript(settings.Resolvers);
         var setInputs = (desired, string.Join(' ', router.ReadDeviceNames()), resolvers);
         if (!IsComplete || setInputs != _lastSetInputs)

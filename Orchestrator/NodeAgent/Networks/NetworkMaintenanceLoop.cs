@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Networks.Firewall;
 using Orchestrator.NodeAgent.Networks.Firewall.InputRules;
 using Orchestrator.NodeAgent.Networks.Linux;
 
@@ -38,6 +39,7 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
     {
         var (failures, checkedAt) = (0, time.GetTimestamp());
         using var routingChanges = NetlinkMonitor.ForRouting(context.Settings.HostNetns);
+        using var ruleChanges = NetlinkMonitor.ForNftables(context.Settings.HostNetns);
         ReportHostRoutes();
         while (true)
         {
@@ -49,7 +51,9 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
             {
                 if (routingChanges.Drain() != 0 || fullCheck)
                     ReportHostRoutes();
-                await MaintainAsync(fullCheck, ct);
+                var rulesMayHaveChanged = fullCheck && (ruleChanges.Drain() != 0 || failures > 0
+                    || HostFirewall.HasLegacyTables(context.Settings.HostNetns));
+                await MaintainAsync(fullCheck, rulesMayHaveChanged, ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -102,13 +106,13 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
         context.UpdateStatus(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
     }
 
-    private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
+    private async Task MaintainAsync(bool fullCheck, bool rulesMayHaveChanged, CancellationToken ct)
     {
         using var permit = await Lock.AcquireAsync(ct);
         if (context.IsRemoved || context.Reconciler?.Maintenance is not { } maintenance)
             return;
         var hadPendingWork = !maintenance.IsComplete || _error.Length > 0;
-        if (await maintenance.RunAsync(fullCheck, ct) is not { } view)
+        if (await maintenance.RunAsync(fullCheck, rulesMayHaveChanged, ct) is not { } view)
             return;
         _error = "";
         if (hadPendingWork)

@@ -12,6 +12,16 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
     private const string Ipv6Program = "ip6tables";
     private static readonly ImmutableArray<string> Programs = ["iptables", Ipv6Program];
 
+    private int? _openedInnerPort;
+
+    /// <summary>The legacy backend of iptables sends no notifications, so its rules must be polled.</summary>
+    internal static bool HasLegacyTables(string netns) => ((string[])["ip", "ip6"]).Any(
+        family => NamespaceThread.ReadText(netns, $"/proc/thread-self/net/{family}_tables_names", 1).Length > 0);
+
+    /// <summary>Whether <see cref="OpenAsync"/> would change nothing, unless another program has changed the rules.
+    /// </summary>
+    internal bool WasOpenedFor(NetworkView view) => _openedInnerPort == InnerPortOf(view);
+
     /// <summary>Idempotent.</summary>
     internal async Task OpenAsync(NetworkView view, CancellationToken ct)
     {
@@ -24,6 +34,7 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
             // A starting engine may have changed the chain between the listing and an insert by position.
             await ApplyAsync(Plan, ct);
         }
+        _openedInnerPort = InnerPortOf(view);
 
         IEnumerable<string> Plan(string[] listing) => OpenCommands(listing, view);
     }
@@ -53,11 +64,10 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
     internal Task CloseAsync(CancellationToken ct) =>
         ApplyAsync(listing => FirewallPlan.RemoveCommands(listing, settings.TunnelDevice), ct);
 
-    private IEnumerable<string> OpenCommands(string[] listing, NetworkView view)
-    {
-        var innerPort = DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
-        return FirewallPlan.InstallCommands(listing, settings.TunnelDevice, innerPort);
-    }
+    private static int InnerPortOf(NetworkView view) => DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
+
+    private IEnumerable<string> OpenCommands(string[] listing, NetworkView view) =>
+        FirewallPlan.InstallCommands(listing, settings.TunnelDevice, InnerPortOf(view));
 
     private async Task ApplyAsync(Func<string[], IEnumerable<string>> plan, CancellationToken ct)
     {

@@ -16,7 +16,10 @@ internal sealed class FirewallWatch(NetworkContext context, TimeProvider time) :
     /// <summary>Null before the first reading, and after one that failed.</summary>
     private FirewallListings? _listings;
 
-    private long _readAt;
+    private long _polledAt;
+
+    /// <summary>False if the last listing of iptables failed, which is then repeated.</summary>
+    private bool _isListed;
 
     /// <summary>Updates the desired state and the node's status.</summary>
     /// <exception cref="NetworkException">the interfaces cannot be listed</exception>
@@ -27,8 +30,10 @@ internal sealed class FirewallWatch(NetworkContext context, TimeProvider time) :
         _routingChanges ??= NetlinkMonitor.ForRouting(_netns);
         var haveRulesChanged = _ruleChanges.Drain() != 0 || _listings is null;
         var haveDevicesChanged = _routingChanges.Drain() != 0 || _listings is null;
-        // The legacy backend of iptables sends no notifications.
-        var readsIptables = haveRulesChanged || time.GetElapsedTime(_readAt) >= context.Settings.CheckInterval;
+        var isPollDue = time.GetElapsedTime(_polledAt) >= context.Settings.CheckInterval;
+        if (isPollDue)
+            _polledAt = time.GetTimestamp();
+        var readsIptables = haveRulesChanged || (isPollDue && (!_isListed || HostFirewall.HasLegacyTables(_netns)));
         if (!readsIptables && !haveDevicesChanged)
             return;
 
@@ -36,12 +41,10 @@ internal sealed class FirewallWatch(NetworkContext context, TimeProvider time) :
         _listings = null;
         if (readsIptables)
         {
-            _readAt = time.GetTimestamp();
-            host = host with
-            {
-                Iptables = await _iptables.TryListAsync(isIpv6: false, ct) ?? host.Iptables,
-                Ip6tables = await _iptables.TryListAsync(isIpv6: true, ct) ?? host.Ip6tables,
-            };
+            var ipv4 = await _iptables.TryListAsync(isIpv6: false, ct);
+            var ipv6 = await _iptables.TryListAsync(isIpv6: true, ct);
+            _isListed = ipv4 is not null && (ipv6 is not null || !context.Settings.HasIpv6);
+            host = host with { Iptables = ipv4 ?? host.Iptables, Ip6tables = ipv6 ?? host.Ip6tables };
         }
         if (haveRulesChanged)
             host = host with { NftJson = await ListRulesetAsync(ct) };
