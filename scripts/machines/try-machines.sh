@@ -18,11 +18,12 @@ swarmnet() { on 1 swarmnet "$@"; }
 
 package() ( # package NAME BINARY: sources come as a tar stream, so each version has its own unit and package scripts
   mkdir -p "$work/$1"
+  tar x -C "$work/$1"
+  cp global.json "$work/$1" # a release names an older SDK
   cd "$work/$1"
-  tar x
   if [[ -n $2 ]]; then
     install -D "$2" artifacts/swarmnet/swarmnet
-    dotnet restore Orchestrator/Executable -p:RuntimeIdentifier=linux-x64 -v q
+    dotnet restore Orchestrator/Executable -p:RuntimeIdentifier=linux-x64 -p:PublishAot=false -v q
     cp Orchestrator/Executable/obj/project.assets.json artifacts/assets-amd64.json
   fi
   scripts/package.sh ${2:+--published}
@@ -75,6 +76,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 step "build the packages and the disk image"
+[[ -n $old ]] || old=$(scripts/testing/build-releases.sh --native)
 git archive $released | package released "$old"
 git ls-files -z --cached --others --exclude-standard | tar c --null --ignore-failed-read -T - | package new "$new"
 scripts/vm image
