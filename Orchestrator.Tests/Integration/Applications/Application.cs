@@ -35,6 +35,9 @@ internal sealed record Application
     /// <summary>The client runs in the stack's network, because it must resolve the names of services.</summary>
     public bool HasInternalClient { get; init; }
 
+    /// <summary>A restarted server reports an object as missing until it has reconnected to enough of its peers.</summary>
+    public bool HasQuorumReads { get; init; }
+
     /// <summary>The client's first command, which is retried until it succeeds.</summary>
     public string Prepare { get; init; } = "true";
 

@@ -104,13 +104,20 @@ internal sealed class ApplicationScenario(ApplicationLab lab, Application applic
         var containers = await WaitForServicesAsync();
         await _ledger.WaitForWriteAsync($"the application after {step}");
         var required = _ledger.Required; // before the read, so that all of them precede it
-        var stored = Site.Lines(await RetryAsync(lab.TryClientAsync, application.Read))
-            .Select(line => int.Parse(line, CultureInfo.InvariantCulture)).ToHashSet();
+        var stored = await ReadAsync();
+        if (application.HasQuorumReads && required.Except(stored) is { IsEmpty: false } unreadable)
+        {
+            await TestContext.Out.WriteLineAsync($"after {step}: not readable at first: {string.Join(' ', unreadable)}");
+            stored = await Site.PollAsync($"the acknowledged writes after {step}", ReadAsync, required.IsSubsetOf);
+        }
         WriteLedger.RequireNone(required.Except(stored), $"acknowledged writes that are lost after {step}");
         WriteLedger.RequireNone(_ledger.Discarded.Intersect(stored), $"writes that outlived the restore after {step}");
         await TestContext.Out.WriteLineAsync($"after {step}: found all {required.Count} acknowledged writes");
         return containers;
     }
+
+    private async Task<HashSet<int>> ReadAsync() =>
+        [.. Site.Lines(await RetryAsync(lab.TryClientAsync, application.Read)).Select(line => int.Parse(line, CultureInfo.InvariantCulture))];
 
     private async Task<StackContainer[]> WaitForServicesAsync()
     {

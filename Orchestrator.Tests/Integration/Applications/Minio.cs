@@ -25,6 +25,7 @@ internal static class Minio
             {ForEachServer(server => $"swarmnet volume restore app_data{server}-1")}
             {Scale(1)}
             """,
+        HasQuorumReads = true,
         Prepare = $"{Client} mb --ignore-existing lab/orders",
         Write = $"echo $N >order; {Client} cp order lab/orders/$N",
         // Objects that were written between the servers' snapshots may be listed, but have too few parts to be read.
