@@ -10,6 +10,7 @@ using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
@@ -177,7 +178,9 @@ internal sealed class ImageVolumeTests
     [TestCase("app:2", null, false, false, false), TestCase("app:2", null, true, true, false)]
     [TestCase("app:2", "", true, false, false), TestCase("app:2", "app.data-{{.Task.Slot}}", true, false, false)]
     [TestCase("app:undeclared", null, true, false, false), TestCase("app:unknown", null, true, false, true)]
-    public async Task A_new_image_is_not_hidden_by_the_files_of_the_old_one(string image, string? source, bool hasImageFiles, bool isDatabase, bool isRefused)
+    [TestCase("app:built", null, true, false, false), TestCase("app:1", null, true, false, true, true)]
+    public async Task A_new_image_is_not_hidden_by_the_files_of_the_old_one(
+        string image, string? source, bool hasImageFiles, bool isDatabase, bool isRefused, bool hasTagMoved = false)
     {
         (_isDatabase, _hasImageFiles) = (isDatabase, hasImageFiles);
         CreateAndWrite();
@@ -188,8 +191,7 @@ internal sealed class ImageVolumeTests
         store.Reset(State);
         var manager = new ManagerContext(store, null!, null!, null!, TimeProvider.System, null!)
         {
-            Stats = null!, Streams = null!,
-            FindImageVolumes = (_, name, _, _) => Task.FromResult<IReadOnlyList<string>?>(name switch { "app:unknown" => null, "app:undeclared" => ["/other"], _ => ["/data/"] }),
+            Stats = null!, Streams = null!, Images = new KnownImages(hasTagMoved), BuiltVolumes = new() { ["app:built"] = [] },
         };
 
         await Assert.ThatAsync(() => KeptImageFiles.RequireNoneAsync(manager, old, next, "", CancellationToken.None),
@@ -706,5 +708,13 @@ internal sealed class ImageVolumeTests
         if (_writesWhenStopped && state.IsTerminal())
             _written.Add(anonymous);
         return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase, HasImageFiles = _hasImageFiles }];
+    }
+
+    private sealed class KnownImages(bool hasTagMoved) : IImageFacts
+    {
+        public Task<IReadOnlyList<string>?> VolumesAsync(ManagerContext manager, string image, string? auth, CancellationToken ct) =>
+            Task.FromResult<IReadOnlyList<string>?>(image switch { "app:unknown" => null, "app:undeclared" => ["/other"], _ => ["/data/"] });
+
+        public Task<bool> HasTagMovedAsync(ManagerContext manager, ServiceTask task, string image, CancellationToken ct) => Task.FromResult(hasTagMoved);
     }
 }

@@ -17,7 +17,7 @@ namespace Orchestrator.Manager.Api;
 
 public sealed class ApiContext : IDisposable
 {
-    private readonly ImageVolumeLookup _findImageVolumes;
+    private readonly ImageFacts _images;
 
     private volatile ManagerContext? _manager;
 
@@ -29,8 +29,7 @@ public sealed class ApiContext : IDisposable
         (Node, Registries) = (node, registries);
         Metrics = new MetricsReport(this);
         Engines = new EngineDirectory(this);
-        _findImageVolumes =
-            (manager, name, auth, ct) => new ImageLookups(this).TryVolumesAsync(manager, name, auth, ct);
+        _images = new ImageFacts(this);
     }
 
     public ILocalNode Node { get; }
@@ -113,10 +112,7 @@ public sealed class ApiContext : IDisposable
         manager.RequireNamespace();
         if (http.Features.Get<AdoptedView>() is { } view)
             manager = manager with { Time = view.Time, Reports = view.Reports };
-        return manager with
-        {
-            Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort, FindImageVolumes = _findImageVolumes,
-        };
+        return manager with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort, Images = _images };
     }
 
     /// <exception cref="ApiException">this node is not an active manager</exception>

@@ -79,6 +79,10 @@ public sealed record ManagerContext(
     /// <summary>The images that a dry run takes from another stack, whose namespace may own them.</summary>
     internal HashSet<string>? PromotedImages { get; init; }
 
+    /// <summary>The <c>VOLUME</c> paths of the images that a dry run's client has built, and may not have pushed yet.
+    /// </summary>
+    internal Dictionary<string, IReadOnlyList<string>?>? BuiltVolumes { get; init; }
+
     /// <summary>Single writes may leave a route unprotected: see <see cref="BypassAdmission"/>.</summary>
     internal bool SkipsRouteCheck { get; init; }
 
@@ -94,9 +98,8 @@ public sealed record ManagerContext(
 
     internal int? TlsPort { get; init; }
 
-    /// <summary>Outside of a request, no image is found.</summary>
-    internal ImageVolumeLookup FindImageVolumes { get; init; } =
-        static (_, _, _, _) => Task.FromResult<IReadOnlyList<string>?>(null);
+    /// <summary>Null outside of a request.</summary>
+    internal IImageFacts? Images { get; init; }
 
     /// <summary>Outside of a request, nothing is kept between searches.</summary>
     internal PathSearch PathSearch { get => field ?? new(); private init; }

@@ -5,10 +5,6 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <returns>the paths of an image's <c>VOLUME</c> instructions; null if the image cannot be read</returns>
-internal delegate Task<IReadOnlyList<string>?> ImageVolumeLookup(
-    ManagerContext manager, string name, string? auth, CancellationToken ct);
-
 /// <summary>Looks images up for one request, each only once.</summary>
 /// <remarks>Each <c>auth</c> is the value of a <see cref="RegistryHeader"/>; null uses the stored credentials.
 /// </remarks>
@@ -62,7 +58,7 @@ internal sealed class ImageLookups(ApiContext context)
         ManagerContext manager, string name, string? auth, CancellationToken ct) =>
         _volumes.GetOrAdd((manager.Namespace, name), _ => FindVolumesAsync(manager, name, auth, ct));
 
-    /// <inheritdoc cref="ImageVolumeLookup"/>
+    /// <returns>the paths of the image's <c>VOLUME</c> instructions; null if it cannot be read</returns>
     public async Task<IReadOnlyList<string>?> TryVolumesAsync(
         ManagerContext manager, string name, string? auth, CancellationToken ct)
     {

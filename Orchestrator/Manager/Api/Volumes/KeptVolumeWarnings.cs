@@ -21,8 +21,8 @@ internal static class KeptVolumeWarnings
                     + $"{owner.Path}. To start empty, scale it to 0, and run swarmnet volume rm --force "
                     + EngineNames.Arguments(copy.Name);
             else if (!owner.IsDatabase && HasOtherImage(spec, old.Spec, owner))
-                yield return $"{spec.Name} keeps its files in {owner.Path}, because its tasks have written there. "
-                    + "The new image does not replace them. If they are disposable, mount an unnamed volume there";
+                yield return $"{spec.Name} has written to {owner.Path}. If the new image declares that volume too, the "
+                    + "files there stay, and hide the image's. If they are disposable, mount an unnamed volume there";
             else if (spec.Update?.Order == UpdateOrder.StartFirst && !TemplateIdentity.Matches(old.Spec)(spec))
                 yield return $"the old tasks of {spec.Name} stop first, because their replacements get their data in "
                     + $"{owner.Path}. If that data is disposable, mount a tmpfs or an unnamed volume there";
