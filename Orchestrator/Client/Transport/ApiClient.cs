@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Orchestrator.Client.Upgrades;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Client.Transport;
 
@@ -169,12 +170,14 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return request;
     }
 
-    /// <summary>Sends synchronously on a pool thread. That path loads less code, which speeds up startup.</summary>
+    /// <summary>Sends synchronously on another thread. That path loads less code, which speeds up startup.</summary>
     private Task<ReadOnlyMemory<byte>> SendAsync(HttpRequestMessage request, CancellationToken ct) =>
         GuardAsync(token => OnThreadAsync(() => Send(request, token), token), ct);
 
-    /// <summary>A stalled response blocks its thread, but cancellation does not wait for that thread.</summary>
-    private static Task<T> OnThreadAsync<T>(Func<T> work, CancellationToken ct) => Task.Run(work, ct).WaitAsync(ct);
+    /// <summary>A stalled response blocks its thread, but cancellation does not wait for that thread. Connections are
+    /// opened on the thread pool, so requests that blocked its threads would make each other time out.</summary>
+    private static Task<T> OnThreadAsync<T>(Func<T> work, CancellationToken ct) =>
+        DedicatedThread.RunAsync(work).WaitAsync(ct);
 
     private ReadOnlyMemory<byte> Send(HttpRequestMessage request, CancellationToken ct)
     {
