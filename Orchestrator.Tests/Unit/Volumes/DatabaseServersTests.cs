@@ -34,7 +34,12 @@ public sealed class DatabaseServersTests
     [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; exec postgres", "/pg", true)]
     [TestCase("sh|-c|pg_ctl start; pg_dump >/pg/dump.sql", "/pg", true)]
     [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; /start.sh", "/pg", true)]
+    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; /start", "/pg", true)]
+    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql && if true; then TZ=UTC supervisord; fi", "/pg", true)]
+    [TestCase("sh|-c|echo $(serve); pg_dump -h db >/pg/dump.sql", "/pg", true)]
+    [TestCase("/start|pg_dump", "/pg", true)]
     [TestCase("/start", "/pg", true)]
+    [TestCase("bash|-ec|f=/b/$(date +%F).sql\nPGPASSWORD=\"${PW}\" pg_dump \\\n db >$f 2>&1 && gzip $f; sleep 1d & wait", "/b", false)]
     public void A_command_that_only_takes_dumps_claims_no_mount(string args, string target, bool hasClaim)
     {
         ContainerSpec container = new()

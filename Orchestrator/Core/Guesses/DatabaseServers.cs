@@ -53,19 +53,6 @@ public static class DatabaseServers
         };
     }
 
-    /// <summary>Whether an inline script takes dumps, and names neither a server nor a script that may start one.
-    /// </summary>
-    public static bool OnlyDumps(ContainerSpec container)
-    {
-        var words = container.Command.Concat(container.Args)
-            .SelectMany(text => text.Split([' ', '\t', '\n', ';', '&', '|', '(', ')', '"', '\''])).ToList();
-        return words.Exists(word => Path.GetFileName(word)
-                is "pg_dump" or "pg_dumpall" or "mysqldump" or "mariadb-dump" or "mongodump")
-            && !words.Exists(word => Path.GetExtension(word) == ".sh" || Path.GetFileName(word) == "pg_ctl")
-            && KindOf(container) == DatabaseKind.None
-            && DataDirectory.Of(container, DatabaseImages.KindOf(container.Image)) is null;
-    }
-
     /// <summary>Where the usual images keep the data of a server that has no known <see cref="DataDirectory"/>.
     /// </summary>
     public static bool IsUsualDataTarget(string target) =>

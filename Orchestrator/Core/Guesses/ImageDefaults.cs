@@ -53,7 +53,7 @@ public static class ImageDefaults
     {
         var template = spec.Template;
         var mayWrite = WritableMounts.Exist(template) || ServiceOptions.VolumesFrom.IsSet(spec);
-        if (kind != DatabaseKind.None && mayWrite && !DatabaseServers.OnlyDumps(template.Container))
+        if (kind != DatabaseKind.None && mayWrite && !DumpCommands.OnlyDumps(template.Container))
             yield return new() { Scope = ClaimScope.Replica };
         // Any other command may be a tool that runs beside the server of another service, such as a loop of dumps.
         if (DataClaimOf(template.Container) is { } data && !spec.Mode.IsJob)
