@@ -30,8 +30,11 @@ internal sealed class ImageVolumeLabTests
         await Task.WhenAll(UpdateAsync("code", "app:2"), UpdateAsync("cache", "app:2"));
         Assert.That(await ReadAsync("code", "-n", "blue"), Is.EqualTo("2"));
         Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("saved 1"));
-        var refused = await _cluster.RunAsync("service", "update", "-n", "blue", "--no-resolve-image", "--image", "app:0", "cache");
-        Assert.That(refused.Errors, Does.Contain("would hide those of the new one"));
+        foreach (var mode in (string[])["--dry-run", "--detach"])
+        {
+            var refused = await _cluster.RunAsync("service", "update", mode, "-n", "blue", "--no-resolve-image", "--image", "app:0", "cache");
+            Assert.That(refused.Errors, Does.Contain("would hide those of the new one"), mode);
+        }
         await UpdateAsync("cache", "app:3");
         Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("3"), "this image declares no volume");
 

@@ -5,8 +5,10 @@ using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -50,6 +52,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
                 body.TaskTemplate, Lookups.Service(manager.State, http.RouteText("id")).Spec.Template);
         var (spec, after, old, next) = new ServiceOperations(manager)
             .Compare(http.RouteText("id"), body, http.Flag("deploy"));
+        await KeptImageFiles.RequireNoneAsync(manager, old, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         var broken = ReferenceEquals(next, old)
             ? []
             : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);
