@@ -30,6 +30,8 @@ public sealed class TaskIndexTests
                 Service(plane.State, id);
             Nodes(plane.State);
             DependentTasks(plane.State);
+            Assert.That(
+                plane.State.TasksWithClaim.Values, Is.EqualTo(plane.State.Tasks.Values.Where(task => task.Status.Claim is not null)));
         }
     }
 
@@ -83,14 +85,21 @@ public sealed class TaskIndexTests
     private static void Disturb(ControlPlane plane, ServiceId id, Random random)
     {
         var node = $"n{random.Next(6)}";
-        switch (random.Next(6))
+        switch (random.Next(7))
         {
             case 0 or 1: plane.Scale(id, random.Next(0, 2 * CountingThreshold)); break;
             case 2: Fail(plane, random); break;
             case 3: plane.SetNodeState(node, random.Next(2) == 0 ? NodeState.Down : NodeState.Ready); break;
             case 4: plane.UpdateService(id, spec => spec with { Labels = StringMap.Empty }, template: true); break;
+            case 5: ToggleClaims(plane, random); break;
             default: plane.Advance(TimeSpan.FromHours(random.Next(30))); break;
         }
+    }
+
+    private static void ToggleClaims(ControlPlane plane, Random random)
+    {
+        foreach (var task in plane.State.Tasks.Values.Where(_ => random.Next(4) == 0).ToArray())
+            plane.Apply(Change.Update(task with { Status = task.Status with { Claim = task.Status.Claim is null ? new() : null } }));
     }
 
     private static void Fail(ControlPlane plane, Random random)

@@ -129,6 +129,7 @@ internal sealed class StateBuilder(StateSnapshot state, int changes)
         ByNode = _tasks.ByNode,
         Unscheduled = _tasks.Unscheduled,
         DependentTasks = _tasks.DependentTasks,
+        TasksWithClaim = _tasks.WithClaim,
         AllocatedByNode = _tasks.Allocated,
         Reservations = _tasks.Reservations, // reserved resources by namespace
     };

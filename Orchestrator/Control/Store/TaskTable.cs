@@ -7,6 +7,7 @@ public sealed class TaskTable(StateSnapshot state)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
     private readonly SortedMapBuilder<ServiceTask> _unscheduled = state.Unscheduled.ToBuilder();
+    private readonly SortedMapBuilder<ServiceTask> _withClaim = state.TasksWithClaim.ToBuilder();
     private readonly GroupedMapBuilder<ServiceTask> _byNode = new(state.ByNode);
     private readonly GroupedMapBuilder<ServiceTask> _dependents = new(state.DependentTasks);
     private readonly Dictionary<string, NodeAllocation> _allocated = new(StringComparer.Ordinal);
@@ -15,6 +16,8 @@ public sealed class TaskTable(StateSnapshot state)
     public SortedMap<ServiceTask> All => _all.ToImmutable();
 
     public SortedMap<ServiceTask> Unscheduled => _unscheduled.ToImmutable();
+
+    public SortedMap<ServiceTask> WithClaim => _withClaim.ToImmutable();
 
     public SortedMap<SortedMap<ServiceTask>> ByNode => _byNode.ToImmutable();
 
@@ -60,6 +63,10 @@ public sealed class TaskTable(StateSnapshot state)
             _unscheduled.Remove(StateSnapshot.UnscheduledKey(task));
         if (HasFailed(task))
             objects.Failed[task.Key] = task;
+        if (task.Status.Claim is not null)
+            _withClaim[task.Key] = task;
+        else if (old?.Status.Claim is not null)
+            _withClaim.Remove(task.Key);
         PutDependent(old, task);
     }
 
@@ -70,6 +77,8 @@ public sealed class TaskTable(StateSnapshot state)
         objects.Tasks.Remove(task.Key);
         if (HasFailed(task))
             objects.Failed.Remove(task.Key);
+        if (task.Status.Claim is not null)
+            _withClaim.Remove(task.Key);
         if (IsUnscheduled(task))
             _unscheduled.Remove(StateSnapshot.UnscheduledKey(task));
         if (task.NodeId is { } node)

@@ -23,7 +23,7 @@ public static class ReportedClaims
         var container = spec.Template.Container;
         var reporters = state.Service(service) is not null
             ? ReportersOf(state, service)
-            : state.In(spec.Namespace).Services.Values.Where(other => other.Spec.Template.Container is var used
+            : ServicesWithClaim(state.In(spec.Namespace)).Where(other => other.Spec.Template.Container is var used
                     && used.Image == container.Image && DirectoriesOf(used).SequenceEqual(DirectoriesOf(container)))
                 .SelectMany(other => ReportersOf(state, other.Id));
         return reporters.FirstOrDefault(
@@ -69,6 +69,9 @@ public static class ReportedClaims
             return usual;
         return mounts.Exists(VolumeMounts.IsPerSlot) ? [] : mounts.Where(VolumeMounts.IsLocal);
     }
+
+    private static IEnumerable<Service> ServicesWithClaim(StateSnapshot state) => state.TasksWithClaim.Values
+        .Select(task => task.ServiceId).Distinct().Select(state.Service).OfType<Service>();
 
     private static ServiceTask[] ReportersOf(StateSnapshot state, ServiceId service) => Reporters.GetValue(
         state.AllNamespaces.TasksOf(service),
