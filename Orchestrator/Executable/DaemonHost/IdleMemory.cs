@@ -14,6 +14,10 @@ internal static class IdleMemory
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
+    /// <summary>Rare work maps megabytes of the binary: the first exception alone maps 3 MB. An idle process collects
+    /// too rarely to unmap them. Each release costs about 2 ms, with the page faults that follow.</summary>
+    private const int IdlePeriodsPerRelease = 4;
+
     /// <summary>A process that allocates fewer bytes than this per period is idle.</summary>
     private const long IdleAllocation = 2 << 20;
 
@@ -36,18 +40,24 @@ internal static class IdleMemory
     {
         BinaryPages.ProtectTypeDescriptors();
         using var timer = new PeriodicTimer(Period, time);
-        var before = 0L;
+        var (before, idlePeriods) = (0L, 0);
         var collected = -MaxGarbage; // forces a first release: startup maps much of the binary
         while (await timer.WaitForNextTickAsync(ct))
         {
             var now = GC.GetTotalAllocatedBytes();
             var last = GC.GetGCMemoryInfo();
-            if (ShouldCollect(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad))
+            var collects = ShouldCollect(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad);
+            if (collects)
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
                 _ = LibC.malloc_trim(0);
-                BinaryPages.Release();
                 collected = GC.GetTotalAllocatedBytes();
+            }
+            idlePeriods = now - before < IdleAllocation ? idlePeriods + 1 : 0;
+            if (collects || idlePeriods == IdlePeriodsPerRelease)
+            {
+                BinaryPages.Release();
+                idlePeriods = 0;
             }
             before = now;
         }
