@@ -15,6 +15,9 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
     /// <summary>Up to this size in bytes, a snapshot is cheap even if it compacts little of the log.</summary>
     private const long SmallState = 4 * 1024 * 1024;
 
+    /// <summary>Bytes of entries kept beside even the smallest state, for members that lag only briefly.</summary>
+    private const long MinKeptBytes = 1024 * 1024;
+
     /// <summary>A larger state waits until the log, which a restart must replay, reaches 1/4 of its size.</summary>
     private const int StateToLogRatio = 4;
 
@@ -36,7 +39,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
     private long MaxLogBytes => Math.Min(options.SnapshotBytes, Math.Max(SmallState, StateToLogRatio * _stateBytes));
 
     /// <summary>A member that lacks more than the state's size catches up faster with a snapshot.</summary>
-    private long MaxKeptBytes => Math.Min(options.KeptBytes, Math.Max(SmallState, _stateBytes));
+    private long MaxKeptBytes => Math.Min(options.KeptBytes, Math.Max(MinKeptBytes, _stateBytes));
 
     private bool IsKeyRotationPending => _newEntries > 0 && disk.Keys.HasOld && _snapshotsForKey < MaxPerKey;
 

@@ -31,6 +31,11 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
     /// <returns>a function that creates a copy, in which an explicit null counts as absent</returns>
     private static Func<DesiredStackDto> Normalize(DesiredStackDto document)
     {
+        // The copies share the sources' texts. Escaping them would leave several times their size in buffer pools.
+        var sources = (document.Namespaces ?? []).Select(ns => ns?.Source).ToList(); // not yet validated
+        var texts = sources.ConvertAll(source => (source?.Text, source?.Redacted));
+        foreach (var source in sources.OfType<StackSourceDto>())
+            (source.Text, source.Redacted) = (null, null);
         var json = JsonSerializer.SerializeToUtf8Bytes(document, DeploymentJson.Wire.DesiredStackDto);
         var reader = new Utf8JsonReader(json);
         for (var previous = JsonTokenType.None; reader.Read(); previous = reader.TokenType)
@@ -40,7 +45,14 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
         Validate(unused);
         return () => Interlocked.Exchange(ref unused, null) ?? Copy();
 
-        DesiredStackDto Copy() => JsonSerializer.Deserialize(json, DeploymentJson.Wire.DesiredStackDto)!;
+        DesiredStackDto Copy()
+        {
+            var copy = JsonSerializer.Deserialize(json, DeploymentJson.Wire.DesiredStackDto)!;
+            foreach (var (ns, text) in copy.Namespaces.Zip(texts))
+                if (ns.Source is { } source)
+                    (source.Text, source.Redacted) = text;
+            return copy;
+        }
     }
 
     private static void Validate(DesiredStackDto document)
