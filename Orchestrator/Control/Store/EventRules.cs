@@ -155,14 +155,15 @@ internal static class EventRules
         if (old == next)
             return attributes;
         if (old.Length > 0)
-            attributes = attributes.Add($"{name}.old", old);
-        return next.Length > 0 ? attributes.Add($"{name}.new", next) : attributes;
+            attributes = attributes.Add(RecentStrings.Share($"{name}.old"), old);
+        return next.Length > 0 ? attributes.Add(RecentStrings.Share($"{name}.new"), next) : attributes;
     }
 
     public static Attributes WithNamespace(this Attributes attributes, string ns) =>
         ns.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, ns);
 
-    public static string Truncate(string text) => text.Length > MaxErrorLength ? text[..MaxErrorLength] + "…" : text;
+    public static string Truncate(string text) =>
+        RecentStrings.Share(text.Length > MaxErrorLength ? text[..MaxErrorLength] + "…" : text);
 
     private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
 }
