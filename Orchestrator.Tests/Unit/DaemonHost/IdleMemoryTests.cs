@@ -34,7 +34,9 @@ public sealed class IdleMemoryTests
             .. Mapping("5000-6000 rw-p", Binary), .. Mapping("6000-7000 r-xp", ""), .. Mapping("7000-8000 r-xp", "/usr/lib/libc.so.6"),
             .. Mapping("8000-9000 r--p", "/var/lib/data"),
         ];
-        Assert.That(BinaryPages.Find(smaps, Binary), Is.EqualTo(new[] { ((nuint)0x1000, (nuint)0x2000), ((nuint)0x2000, (nuint)0x3000), ((nuint)0x7000, (nuint)0x8000) }));
+        (nuint, nuint)[] own = [(0x1000, 0x2000), (0x2000, 0x3000)];
+        Assert.That(BinaryPages.Find(smaps, Binary, withLibraries: false), Is.EqualTo(own));
+        Assert.That(BinaryPages.Find(smaps, Binary, withLibraries: true), Is.EqualTo(own.Append(((nuint)0x7000, (nuint)0x8000))));
 
         static string[] Mapping(string head, string path, int anonymous = 0, int swap = 0) =>
         [

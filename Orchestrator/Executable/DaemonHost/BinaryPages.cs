@@ -29,34 +29,39 @@ internal static class BinaryPages
             _ = LibC.mprotect(start, end - start, ReadOnly);
     }
 
-    public static void Release()
+    /// <summary>Only the binary's own ranges may be kept for later, because an unloaded library's
+    /// addresses can be reused for data.</summary>
+    public static List<(nuint Start, nuint End)> Find(bool withLibraries)
     {
-        // A JIT runtime changes the protection of its pages at any time.
-        if (RuntimeFeature.IsDynamicCodeSupported || Environment.ProcessPath is not { } binary)
-            return;
-        // Without /proc, the pages stay mapped.
-        FileErrors.Try(() =>
-        {
-            foreach (var (start, end) in Find(File.ReadLines("/proc/self/smaps"), binary))
-                _ = LibC.madvise(start, end - start, DontNeed);
-        });
+        List<(nuint, nuint)> found = [];
+        // A JIT runtime changes the protection of its pages at any time. Without /proc, the pages stay mapped.
+        if (!RuntimeFeature.IsDynamicCodeSupported && Environment.ProcessPath is { } binary)
+            FileErrors.Try(() => { found = Find(File.ReadLines("/proc/self/smaps"), binary, withLibraries); });
+        return found;
+    }
+
+    public static void Release(List<(nuint Start, nuint End)> ranges)
+    {
+        foreach (var (start, end) in ranges)
+            _ = LibC.madvise(start, end - start, DontNeed);
     }
 
     /// <returns>the read-only mappings of the binary and of shared libraries that equal their files</returns>
     /// <remarks>Pages written before they were protected are anonymous or swapped: unmapping loses them.</remarks>
-    internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary)
+    internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary, bool withLibraries)
     {
         var found = new List<(nuint, nuint)>();
         (nuint, nuint)? mapping = null;
         var zeroCounters = 0;
         // Each mapping has a header line and then its counters, of which both Anonymous and Swap must be 0.
-        foreach (var line in smaps)
+        foreach (var line in smaps.Where(IsHeaderOrCounter))
         {
             var fields = line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries);
             if (fields is [var range, _, _, _, _, ..] && range.Split('-') is [var start, var end])
             {
                 var isReadOnlyBinary = fields is [_, "r-xp" or "r--p", _, _, _, var path]
-                    && (path == binary || Path.GetFileName(path).Contains(".so", StringComparison.Ordinal));
+                    && (path == binary
+                        || (withLibraries && Path.GetFileName(path).Contains(".so", StringComparison.Ordinal)));
                 mapping = isReadOnlyBinary ? (Parse(start), Parse(end)) : null;
                 zeroCounters = 0;
             }
@@ -68,6 +73,11 @@ internal static class BinaryPages
         }
         return found;
     }
+
+    /// <summary>The garbage of splitting the other lines would stay resident until the next collection.</summary>
+    private static bool IsHeaderOrCounter(string line) =>
+        line is [not (>= 'A' and <= 'Z'), ..] || line.StartsWith("Anonymous:", StringComparison.Ordinal)
+        || line.StartsWith("Swap:", StringComparison.Ordinal);
 
     private static nuint Parse(string hex) => nuint.Parse(hex, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 }

@@ -39,6 +39,7 @@ internal static class IdleMemory
     public static async Task RunAsync(TimeProvider time, long lightLoad, CancellationToken ct)
     {
         BinaryPages.ProtectTypeDescriptors();
+        List<(nuint, nuint)>? binary = null;
         using var timer = new PeriodicTimer(Period, time);
         var (before, idlePeriods) = (0L, 0);
         var collected = -MaxGarbage; // forces a first release: startup maps much of the binary
@@ -46,17 +47,18 @@ internal static class IdleMemory
         {
             var now = GC.GetTotalAllocatedBytes();
             var last = GC.GetGCMemoryInfo();
-            var collects = ShouldCollect(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad);
-            if (collects)
+            binary ??= BinaryPages.Find(withLibraries: false);
+            idlePeriods = now - before < IdleAllocation ? idlePeriods + 1 : 0;
+            if (ShouldCollect(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad))
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
                 _ = LibC.malloc_trim(0);
-                collected = GC.GetTotalAllocatedBytes();
+                BinaryPages.Release(BinaryPages.Find(withLibraries: true));
+                (collected, idlePeriods) = (GC.GetTotalAllocatedBytes(), 0);
             }
-            idlePeriods = now - before < IdleAllocation ? idlePeriods + 1 : 0;
-            if (collects || idlePeriods == IdlePeriodsPerRelease)
+            else if (idlePeriods == IdlePeriodsPerRelease)
             {
-                BinaryPages.Release();
+                BinaryPages.Release(binary);
                 idlePeriods = 0;
             }
             before = now;
