@@ -31,6 +31,7 @@
 #
 # gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 # With SWARMNET_BENCH_BASELINE, the absolute path of another native binary, it runs beside that one instead.
+# Both get this version's runtime settings, which affect the peak memory.
 #
 # logs: the log archive beside Swarm mode and rsyslog. It runs only when named, and needs 10 GB of free disk space.
 #

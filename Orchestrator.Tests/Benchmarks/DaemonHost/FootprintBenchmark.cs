@@ -88,7 +88,10 @@ internal sealed class FootprintBenchmark
         var sizes = new List<double>();
         for (var update = 1; update <= Updates; update++)
         {
-            (await api.UpdateAsync("s0", spec => spec["TaskTemplate"]!["ForceUpdate"] = update)).Succeeded();
+            // The previous update may complete between the read and the write, which makes the version stale.
+            (await Eventually.Get(
+                "an update of the current version", () => api.UpdateAsync("s0", spec => spec["TaskTemplate"]!["ForceUpdate"] = update),
+                answer => !answer.Body.Contains("update out of sequence", StringComparison.Ordinal))).Succeeded();
             sizes.AddRange(await SampleAsync(SecondsPerUpdate, () => ProcessUsage.Megabytes(leader, "Rss")));
         }
         Figures.Report($"footprint.{name}.updating_leader_mb", Figures.Median(sizes), "MB");
