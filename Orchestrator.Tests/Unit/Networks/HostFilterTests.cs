@@ -19,6 +19,14 @@ internal sealed class HostFilterTests
         Uplinks = ["eth0"],
     };
 
+    [TestCase(true, false, false), TestCase(true, true, true), TestCase(false, false, true)]
+    public void A_device_that_is_not_set_up_is_no_interface_of_the_host(bool isDisabled, bool hasAddress, bool counts)
+    {
+        var addresses = hasAddress ? [IPAddress.Parse("192.0.2.7")] : ImmutableArray<IPAddress>.Empty;
+        var devices = Host.Devices.Add(new("veth2", 1500, addresses) { Index = 9, IsDisabled = isDisabled });
+        Assert.That(HostFilter.Of(Host with { Devices = devices }).Devices.ContainsKey(9), Is.EqualTo(counts));
+    }
+
     [Test]
     public void A_host_without_a_firewall_closes_nothing_and_only_the_engines_bridges_are_local()
     {

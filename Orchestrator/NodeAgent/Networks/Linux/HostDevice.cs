@@ -11,6 +11,9 @@ internal sealed record HostDevice(string Name, int Mtu, ImmutableArray<IPAddress
     /// <summary>It is a port of a bridge or a bond, which receives its packets.</summary>
     internal bool HasMaster { get; init; }
 
+    /// <summary>It is administratively down, as opposed to lacking a carrier.</summary>
+    internal bool IsDisabled { get; init; }
+
     internal static async Task<ImmutableArray<HostDevice>> ListAsync(
         NetworkTools tools, string netns, CancellationToken ct)
     {
@@ -27,6 +30,7 @@ internal sealed record HostDevice(string Name, int Mtu, ImmutableArray<IPAddress
         {
             Index = device.GetProperty("ifindex").GetInt32(),
             HasMaster = device.TryGetProperty("master", out _),
+            IsDisabled = !device.GetProperty("flags").EnumerateArray().Any(flag => flag.ValueEquals("UP")),
         };
     }
 }

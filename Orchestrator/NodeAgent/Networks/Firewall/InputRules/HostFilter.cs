@@ -49,7 +49,9 @@ internal sealed partial record HostFilter
         var (chain4, chain6) = (IptablesRules.Parse(host.Iptables), IptablesRules.Parse(host.Ip6tables));
         var forward4 = new ForwardRules(chain4.Chains, isIpv6: false);
         var forward6 = new ForwardRules(chain6.Chains, isIpv6: true);
+        // A container's interface is disabled and has no address while it passes through the host's namespace.
         var isBridge = host.Devices.Where(device => device is { HasMaster: false, Name: not ("lo" or "sn0") })
+            .Where(device => !device.IsDisabled || !device.Addresses.IsEmpty)
             .Where(device => SafeName().IsMatch(device.Name)).ToLookup(device => EngineBridge().IsMatch(device.Name));
 
         List<InputFilter> report = [];
