@@ -37,10 +37,14 @@ internal static class ListeningPorts
     /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
     public static IEnumerable<uint> Of(int pid) => FindListening(pid) ?? [];
 
-    /// <param name="onlyUnserved">count only connections that are not accepted yet, or have queued data</param>
-    public static bool AreInUse(int pid, bool onlyUnserved) =>
-        ReadTable(pid) is { } table && AreInUse(table, onlyUnserved);
+    /// <summary>Only connections to a listener count, and it is much cheaper to find that there is none.</summary>
+    /// <returns>empty if the process has exited or does not listen, or if this daemon lacks permission</returns>
+    public static IReadOnlyCollection<string> TableOf(int pid) =>
+        TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners && listeners.TrueForAll(one => IsLoopback(one.Address))
+            ? []
+            : ReadTable(pid) ?? [];
 
+    /// <param name="onlyUnserved">count only connections that are not accepted yet, or have queued data</param>
     public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
     {
         var ports = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => Open.Contains(state));
@@ -49,8 +53,6 @@ internal static class ListeningPorts
 
     /// <summary>The remote addresses of open proxy connections. Each of them carries a request, because proxies close
     /// their idle connections before a task stops.</summary>
-    public static IEnumerable<string> ProxiedRequestsOf(int pid) => ProxiedRequestsIn(ReadTable(pid) ?? []);
-
     public static IEnumerable<string> ProxiedRequestsIn(IReadOnlyCollection<string> table)
     {
         var listening = ListeningIn(table).ToHashSet();

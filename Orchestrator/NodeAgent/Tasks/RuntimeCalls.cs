@@ -388,11 +388,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <inheritdoc cref="Step.Drain"/>
     private static ContainerObservation? FindOpenConnections(Step.Drain drain)
     {
-        var pid = drain.Container.Pid;
+        var table = ListeningPorts.TableOf(drain.Container.Pid);
         // Each proxied request is identified by its peer: the remote address of its connection.
-        var proxied = drain.WaitsForProxies ? ListeningPorts.ProxiedRequestsOf(pid).Except(drain.ExceptPeers) : [];
+        var proxied = drain.WaitsForProxies ? ListeningPorts.ProxiedRequestsIn(table).Except(drain.ExceptPeers) : [];
         ImmutableArray<string> awaited = [.. drain.OnlyPeers.IsEmpty ? proxied : proxied.Intersect(drain.OnlyPeers)];
-        var isInUse = !awaited.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(pid, drain.OnlyUnread));
+        var isInUse = !awaited.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(table, drain.OnlyUnread));
         return isInUse ? drain.Container with { Requests = awaited } : null;
     }
 
