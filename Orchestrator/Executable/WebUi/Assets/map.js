@@ -37,18 +37,20 @@ const Meanings = {
 /** Up to this many tasks are shown with their names. */
 const MaxNamed = 60;
 
+/** About a screen of cards. They are filled in the first frame, before the browser has reported which are visible. */
+const FirstCards = 12;
+
 export function mapView() {
     const attention = new Attention();
-    const near = new Set();
+    /** By node: whether its card is in or near the viewport. */
+    const near = new Map();
     /** Cells by task: a task that is the same as before is not looked at again. */
     const cells = new WeakMap();
     /** In each group of cells the task that the key Tab leads to: the last one that people were at. */
     const stops = new Map();
     const observer = new IntersectionObserver(
         seen => {
-            for (const one of seen)
-                if (one.isIntersecting) near.add(one.target.dataset.node);
-                else near.delete(one.target.dataset.node);
+            for (const one of seen) near.set(one.target.dataset.node, one.isIntersecting);
             redraw();
         },
         { rootMargin: '600px' },
@@ -115,7 +117,7 @@ export function mapView() {
             h(
                 'div',
                 { class: 'nodes' },
-                nodes.map(node => card(node, groups.get(node.ID) ?? [])),
+                nodes.map((node, i) => card(node, groups.get(node.ID) ?? [], near.get(node.ID) ?? i < FirstCards)),
             ),
             cluster.services.size === 0
                 && h(
@@ -133,7 +135,7 @@ export function mapView() {
         );
     }
 
-    function card(node, tasks) {
+    function card(node, tasks, isNear) {
         const state = stateOfNode(node);
         const props = {
             key: node.ID,
@@ -144,7 +146,7 @@ export function mapView() {
             // As high as it will be: the page does not jump.
             style: { 'min-height': `${112 + Math.ceil(tasks.length / 18) * 17}px` },
         };
-        if (!near.has(node.ID)) return h('section', props);
+        if (!isNear) return h('section', props);
         const { own, others } = taskCountsOf(node);
         return h(
             'section',

@@ -110,7 +110,9 @@ export async function* lines(answer) {
     const decoder = new TextDecoder();
     let rest = '';
     for await (const piece of pieces(answer)) {
-        const parts = (rest + decoder.decode(piece, { stream: true })).split('\n');
+        // Only the new text is searched: a large cluster's first line has megabytes.
+        const parts = decoder.decode(piece, { stream: true }).split('\n');
+        parts[0] = rest + parts[0];
         rest = parts.pop();
         yield* parts;
     }
