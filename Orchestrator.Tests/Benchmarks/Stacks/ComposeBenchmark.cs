@@ -84,7 +84,7 @@ internal sealed class ComposeBenchmark
         string[] peer = [await LabTools.RequireAsync("docker-compose"), "--project-name", "peer", "up", "--build", "--detach"];
         foreach (var (name, command) in new[] { ("swarmnet", own), ("compose", peer) })
         {
-            var first = await RunAsync(command);
+            var first = await RunAsync(["BUILDKIT_PROGRESS=plain", .. command]); // swarmnet hides a quick build's output
             Figures.Report($"compose.shared.{name}.builds", first.Lines.Count(line => line.Contains("load build definition")), "builds");
             var unchanged = await RunAsync(command);
             Figures.Report($"compose.shared.{name}.unchanged_lines", unchanged.Lines.Length, "lines");
