@@ -5,8 +5,8 @@ namespace Orchestrator.Tests.Benchmarks.Sessions;
 
 /// <summary>
 /// An agent without a runtime, on its own TLS connection. It immediately reports each task in its desired state and
-/// skips intermediate states. Like a real agent, it sends heartbeats and usage, and keeps one status report in flight
-/// while the next accumulates.
+/// skips intermediate states. Like a real agent, it sends heartbeats and usage, keeps one status report in flight
+/// while the next accumulates, and confirms its statuses on request.
 /// </summary>
 internal sealed class SimulatedAgent : IAsyncDisposable
 {
@@ -27,6 +27,9 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     private int _inFlight;
     private int _next;
     private long _confirmed;
+
+    /// <summary>The report whose acknowledgement makes the requested confirmation due.</summary>
+    private ulong? _confirmsAfter;
 
     private SimulatedAgent(ScriptedAgent session, Action<NetworkUpdate>? onNetworkSet, string hostname)
     {
@@ -51,7 +54,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
         HttpClient client, NodeDescription description, Action<NetworkUpdate>? onNetworkSet, CancellationToken ct)
     {
         var session = await ScriptedAgent.OpenAsync(client, ct);
-        await session.SayAsync(new AgentHello { Description = description }, ct);
+        await session.SayAsync(new AgentHello { Description = description, ConfirmsStatuses = true }, ct);
         while (await session.ReceiveAnyAsync(ct) is NetworkUpdate)
         {
             // The receipt for the next network set also acknowledges this one.
@@ -97,6 +100,9 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                 case SessionSettings settings:
                     Interlocked.Exchange(ref _usageTicks, settings.UsagePeriod.Ticks);
                     break;
+                case StatusRequest:
+                    RequestConfirmation();
+                    break;
                 case StatusAck receipt:
                     Confirm(receipt.Number);
                     break;
@@ -139,7 +145,23 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                 return;
             Interlocked.Add(ref _confirmed, _inFlight);
             _inFlight = 0;
+            if (number >= _confirmsAfter)
+            {
+                _confirmsAfter = null;
+                _outgoing.Writer.TryWrite(new StatusConfirmation());
+            }
             Report();
+        }
+    }
+
+    private void RequestConfirmation()
+    {
+        lock (_gate)
+        {
+            if (_inFlight == 0)
+                _outgoing.Writer.TryWrite(new StatusConfirmation());
+            else
+                _confirmsAfter = _waiting.Count == 0 ? _sent : _sent + 1;
         }
     }
 
