@@ -4,10 +4,11 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>Finds replacement tasks that a node may start as soon as their old task on that node has stopped, without
 /// waiting for the managers (<see cref="ServiceTask.StartsAfter"/>). Pure; one instance for each decision.</summary>
-internal sealed class LocalHandovers(TaskPlan plan)
+/// <param name="slots">includes the slots of all tasks whose predecessor is sought</param>
+internal sealed class LocalHandovers(TaskPlan plan, IReadOnlySet<TaskSlot> slots)
 {
-    private ILookup<TaskSlot, ServiceTask> Unfinished => field ??=
-        plan.Tasks.Where(task => !task.Status.State.IsTerminal()).ToLookup(task => task.SlotKey);
+    private ILookup<TaskSlot, ServiceTask> Unfinished => field ??= plan.Tasks
+        .Where(task => slots.Contains(task.SlotKey) && !task.Status.State.IsTerminal()).ToLookup(task => task.SlotKey);
 
     /// <summary>The node has already started the task, so its desired state must be updated to match.</summary>
     public static bool HasStarted(ServiceTask task) =>

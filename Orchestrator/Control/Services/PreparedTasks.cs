@@ -23,7 +23,7 @@ internal sealed class PreparedTasks(TaskPlan plan, UpdateProgress progress)
         var recreates = progress.Order.Recreates(prepared[0]);
         var occupied = OccupiedSlots(prepared, inAllSlots: recreates);
         var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
-        var handovers = new LocalHandovers(plan);
+        var handovers = new LocalHandovers(plan, occupied);
         foreach (var task in prepared)
         {
             // If its node has started the task already, the desired state follows, whatever the checks below find.

@@ -22,8 +22,12 @@ internal static class Reaper
         foreach (var task in plan.Tasks.Where(t => t.Desired == TaskState.Remove && t.Status.State.IsTerminal()))
             plan.Delete(task);
         // Most services have no history, and this runs on every task status update.
-        if (historyLimit >= 0 && plan.Tasks.Any(IsHistory))
-            foreach (var slot in plan.Tasks.GroupBy(task => task.SlotKey).Where(slot => slot.Count() > historyLimit))
+        if (historyLimit < 0 || !plan.Tasks.Any(IsHistory))
+            return;
+        var overLimit = plan.Tasks.CountBy(task => task.SlotKey).Where(slot => slot.Value > historyLimit)
+            .Select(slot => slot.Key).ToHashSet();
+        if (overLimit.Count > 0)
+            foreach (var slot in plan.Tasks.Where(t => overLimit.Contains(t.SlotKey)).GroupBy(t => t.SlotKey))
                 TrimHistory(plan, slot, historyLimit);
     }
 

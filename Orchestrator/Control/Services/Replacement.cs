@@ -10,10 +10,9 @@ internal static class Replacement
         var replacements = progress.Replacements();
         foreach (var task in plan.Active)
         {
-            var hasReplacement = HasReplacement(progress, task, replacements);
             if (task.Status.State.IsTerminal())
             {
-                if (hasReplacement)
+                if (HasReplacement(progress, task, replacements))
                     plan.MarkShutdown(task);
                 else
                     ReplaceEnded(plan, progress, task);
@@ -27,6 +26,7 @@ internal static class Replacement
             else if (NodeEviction.MustLeave(plan, task))
             {
                 var cause = NodeEviction.IsNodeLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
+                var hasReplacement = HasReplacement(progress, task, replacements);
                 if (plan.TryStop(task, cause) && !hasReplacement)
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now));
             }

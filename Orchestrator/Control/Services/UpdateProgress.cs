@@ -12,7 +12,8 @@ internal sealed class UpdateProgress
     private readonly TaskPlan _plan;
     private readonly Service _service;
     private readonly HashSet<TaskSlot>? _slotsAllowedInRetry; // null unless a failed task is being retried
-    private readonly Dictionary<TaskId, bool?> _violatesConstraintsCache = [];
+    private readonly Dictionary<(NodeId Node, ulong Revision), bool?> _hasUnmetConstraint = [];
+    private readonly Dictionary<TaskId, bool?> _isKept = [];
 
     public UpdateProgress(TaskPlan plan, Service service)
     {
@@ -78,11 +79,11 @@ internal sealed class UpdateProgress
 
     private bool ViolatesConstraints(ServiceTask task)
     {
-        if (task is not { Run: 0, PinnedNode: null, Status.State: TaskState.Running }
-            || _plan.State.SpecOf(task).Template.Placement is not { Constraints.IsEmpty: false })
+        if (task is not { Run: 0, PinnedNode: null, Status.State: TaskState.Running, NodeId: { } node })
             return false;
-        return _violatesConstraintsCache.Entry(task.Id) ??=
-            TasksToEvict.UnmetConstraint(_plan.State, task) is not null && !TasksToEvict.IsKept(_plan.State, task);
+        var isUnmet = _hasUnmetConstraint.Entry((node, task.Revision)) ??=
+            TasksToEvict.UnmetConstraint(_plan.State, task) is not null;
+        return isUnmet && !(_isKept.Entry(task.Id) ??= TasksToEvict.IsKept(_plan.State, task));
     }
 
     /// <summary>The task that stays in each slot and replaces any other. The key is <see cref="SlotOf"/>.</summary>
