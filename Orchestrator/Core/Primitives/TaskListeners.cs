@@ -11,9 +11,9 @@ public sealed class TaskListeners : IDisposable
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Socket> _listeners = new(StringComparer.Ordinal);
-    private readonly Channel<TaskConnection> _accepted = Channel.CreateBounded<TaskConnection>(1);
+    private readonly Channel<AcceptedSocket> _accepted = Channel.CreateBounded<AcceptedSocket>(1);
 
-    public ChannelReader<TaskConnection> Accepted => _accepted.Reader;
+    public ChannelReader<AcceptedSocket> Accepted => _accepted.Reader;
 
     /// <summary>Receives the path of a socket, and the request that it refused. The running agent sets it.</summary>
     public Action<string, string> Refused { get; set; } = static (_, _) => { };
@@ -83,4 +83,4 @@ public sealed class TaskListeners : IDisposable
 }
 
 /// <param name="Path">of the socket that accepted the connection</param>
-public sealed record TaskConnection(Socket Socket, string Path);
+public sealed record AcceptedSocket(Socket Socket, string Path);

@@ -166,9 +166,9 @@ public sealed record DaemonOptions
             Runtime = Parse(sources, "runtime", OptionValues.OneOf<RuntimeChoice>, defaults.Runtime),
             DockerSocket = Parse(sources, "docker-host", OptionValues.DockerSocket) ?? defaults.DockerSocket,
             EngineLabels = StringMap.Empty.SetItems(ParseList(sources, "engine-labels", OptionValues.Label)),
-            Reserve = ResourceOptions.Sum(ParseList(sources, "reserve", ResourceOptions.Reserve)),
+            Reserve = HostResources.Sum(ParseList(sources, "reserve", HostResources.Reserve)),
             GenericResources =
-                ResourceOptions.Checked(ParseList(sources, "generic-resources", ResourceOptions.Generic)),
+                HostResources.Checked(ParseList(sources, "generic-resources", HostResources.Generic)),
             AllowedHostAccess = ParseList(sources, "allow-host-access", HostAccessSetting.Parse)
                 .Aggregate(AgentCapabilities.None, (all, capability) => all | capability),
             AllowsPlainOverlay = Parse(sources, PlainOverlayName, OptionValues.Boolean),

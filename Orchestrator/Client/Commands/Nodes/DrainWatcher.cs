@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-internal sealed record RemainingTask(NamespaceView View, TaskRow Row, TaskDrainDto Drain);
+internal sealed record DrainingTask(NamespaceView View, TaskRow Row, TaskDrainDto Drain);
 
 /// <summary>Prints the managers' verdict on each task of a drained node, until no task remains.</summary>
 internal static class DrainWatcher
@@ -64,16 +64,16 @@ internal static class DrainWatcher
         node.Spec.Labels?.GetValueOrDefault(LabelNames.MoveVolumes) is not (null or "" or "false");
 
     /// <summary>Fails if access to any namespace is denied, because tasks may remain there.</summary>
-    public static async Task<List<RemainingTask>> RemainingAsync(
+    public static async Task<List<DrainingTask>> RemainingAsync(
         IReadOnlyList<NamespaceView> namespaces, string nodeId, CancellationToken ct)
     {
-        List<RemainingTask> tasks = [];
+        List<DrainingTask> tasks = [];
         foreach (var view in namespaces)
             tasks.AddRange(
                 from row in await TaskListing.RowsAsync(view.Cli, [new("node", nodeId)], named: true, ct)
                 let drain = row.Task.Status.Drain ?? WithoutDrain(row.Task)
                 where drain.State != TaskDrainDto.Done
-                select new RemainingTask(view, row, drain));
+                select new DrainingTask(view, row, drain));
         return tasks;
     }
 
@@ -84,13 +84,13 @@ internal static class DrainWatcher
         : new() { State = TaskDrainDto.Leaving, Message = "keeps running: the node is not drained" };
 
     /// <returns>null unless a task is blocked, as by its service's disruption budget</returns>
-    public static string? BlockedReason(IEnumerable<RemainingTask> tasks) => (
+    public static string? BlockedReason(IEnumerable<DrainingTask> tasks) => (
         from task in tasks
         where task.Drain.State == TaskDrainDto.Blocked
         select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {task.Drain.BlockedBy}")
         .FirstOrDefault();
 
-    public static string Describe(List<RemainingTask> tasks)
+    public static string Describe(List<DrainingTask> tasks)
     {
         var lines = new List<string> { $"{DecisionText.Count(tasks.Count, "task")} remaining on the node" };
         foreach (var (view, row, drain) in tasks.Where(task => task.Row.Task.ServiceId is not null)

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orchestrator.Executable.Configuration;
 
 /// <summary>Parses the host's resource settings. An invalid value throws a <see cref="FormatException"/>.</summary>
-internal static class ResourceOptions
+internal static class HostResources
 {
     private const int MaxLength = 63;
     private const int MaxGeneric = 256;
