@@ -39,6 +39,18 @@ public sealed class WebUiServerTests
         _directory.Delete(recursive: true);
     }
 
+    [Test]
+    public async Task A_token_request_names_why_the_default_address_is_not_served()
+    {
+        await using var other = await ApiHost.StartManagerAsync();
+        var context = new HostContext(new DaemonOptions(), TimeProvider.System, NullLoggerFactory.Instance);
+        var taken = new IPEndPoint(IPAddress.Loopback, _client.BaseAddress!.Port);
+        await using var server = await WebUiServer.StartAsync(context, other.Context, _certificate, defaultAddress: taken);
+        var refused = await other.PostAsync("/swarmnet/v1/page/tokens", "{}");
+        Assert.That(refused.Status, Is.EqualTo(503));
+        Assert.That(refused.Body, Does.Contain($"{taken}").And.Contain("address already in use").And.Contain("--ui-addr"));
+    }
+
     [TestCase("/session")]
     [TestCase("/api/nodes")]
     [TestCase("/api/swarmnet/v1/watch")]

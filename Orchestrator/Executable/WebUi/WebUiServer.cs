@@ -19,13 +19,15 @@ namespace Orchestrator.Executable.WebUi;
 /// <summary>The web UI listener: static files, commands, and the API under <c>/api</c>.</summary>
 internal sealed partial class WebUiServer(WebApplication? application) : IAsyncDisposable
 {
+    /// <param name="defaultAddress">applies without <c>--ui-addr</c>; the daemon runs even if it is in use</param>
     /// <exception cref="OptionException">the configured address cannot be listened on</exception>
-    public static async Task<WebUiServer> StartAsync(HostContext context, ApiContext api, WebCertificate certificate)
+    public static async Task<WebUiServer> StartAsync(
+        HostContext context, ApiContext api, WebCertificate certificate, IPEndPoint? defaultAddress = null)
     {
         var options = context.Options;
         if (!options.ServesWebUi)
             return new WebUiServer(null);
-        var address = options.WebUiAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.WebUiPort);
+        var address = options.WebUiAddress ?? defaultAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.WebUiPort);
         var application = Create(context, api, kestrel =>
         {
             WebServer.ApplyLimits(kestrel.Limits);
@@ -39,6 +41,7 @@ internal sealed partial class WebUiServer(WebApplication? application) : IAsyncD
         catch (OptionException exception) when (options.WebUiAddress is null)
         {
             LogNotServed(logger, exception.Message);
+            api.WebUiError = exception.Message;
             return new WebUiServer(null);
         }
         var served = options.WebUiUrl?.AbsoluteUri ?? WebServer.AddressOf(application, api.Node.Engine.Hostname);

@@ -56,6 +56,9 @@ public sealed class ApiContext : IDisposable
     /// <summary>Null if this host does not serve the web UI.</summary>
     public WebUiListener? WebUi { get; set; }
 
+    /// <summary>Why the web UI could not listen on its default address; null if it could, or is disabled.</summary>
+    public string? WebUiError { get; set; }
+
     /// <summary>The base URL of this host's deploy webhooks, <c>https://host1:9324</c>; null if disabled.</summary>
     public string? WebhookAddress { get; set; }
 

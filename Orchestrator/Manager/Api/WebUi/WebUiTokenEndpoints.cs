@@ -45,8 +45,9 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         foreach (var role in roles) // prevents privilege escalation: the caller must have each role of the token
             RoleBindings.RequireCallerHas(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
         var lifetime = request.Seconds == 0 ? DefaultLifetime : LifetimeOf(request.Seconds);
-        var webUi = context.WebUi ?? throw ApiException.Unavailable(
-            "the web UI is not served on this host: see --ui-addr");
+        var webUi = context.WebUi ?? throw ApiException.Unavailable(context.WebUiError is { } error
+            ? $"{error.TrimEnd('.')}. Free that port or choose another address, and restart the daemon"
+            : "the web UI is not served on this host: see --ui-addr");
         var now = manager.Time.GetUtcNow();
         var token = AccessToken.Create(manager.Ids);
         var stored = new WebUiToken
