@@ -7,7 +7,7 @@ internal static class ClusterSettings
     public static IEnumerable<Option> Options() =>
     [
         .. ClusterLabels.Options(), .. PrometheusFlags.Options(),
-        Flag.Text("--task-history-limit", "Number of finished tasks to keep per slot (default 5)", "int"),
+        Flag.Text("--task-history-limit", "Tasks to keep per slot, including the current one (default 5)", "int"),
         Flag.Text("--cert-expiry", "Validity period of node certificates (default 2160h)", "duration"),
         Flag.Text("--dispatcher-heartbeat", "Interval between node heartbeats (default 1s)", "duration"),
         Flag.Text("--snapshot-interval", "Number of Raft log entries between snapshots (default 10000).\n"
