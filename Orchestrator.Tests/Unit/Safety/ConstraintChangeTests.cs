@@ -28,6 +28,42 @@ public sealed class ConstraintChangeTests
         Assert.That(_cluster.NodesOf(web), Is.EqualTo("bbb"));
     }
 
+    /// <summary>Node b meets only the new constraints.</summary>
+    [TestCase("web old", "web", "web")]
+    [TestCase("web", "web new", "new")]
+    [TestCase("old", "new", "new")]
+    public void A_task_that_an_update_has_kept_moves_under_the_new_constraints(string before, string after, string lost)
+    {
+        Array.ForEach(["web", "old", "new"], label => Label(label, "a"));
+        var web = Plane.AddService("web", 3, spec => Requiring(spec, before));
+        _cluster.Run();
+        var kept = Plane.Running(web).Select(task => task.Id).ToArray();
+        Plane.UpdateService(web, spec => Requiring(spec, after));
+        _cluster.Run();
+        Array.ForEach(["web", "new"], label => Label(label, "a", "b"));
+        _cluster.Run();
+        Assert.That(Plane.Running(web).Select(task => task.Id), Is.EqualTo(kept));
+
+        Label(lost, "b");
+        Assert.That(FewestReady(web), Is.EqualTo(3));
+        Assert.That(_cluster.NodesOf(web), Is.EqualTo("bbb"));
+        Assert.That(kept.Select(id => new TaskMapper(Plane.State).ToDto(Plane.State.Task(id)!).Status).Select(status => $"{status!.Err} {status.Notice}"),
+            Is.All.Contains($"no longer satisfies node.labels.{lost}==yes"));
+    }
+
+    [Test]
+    public void An_update_moves_the_tasks_that_a_budget_has_kept_without_their_label()
+    {
+        Label("web", "a");
+        var web = Create(ModeKind.Replicated, budget: 1);
+        Label("web");
+        Label("new", "b");
+        _cluster.Run();
+        Plane.UpdateService(web, spec => Requiring(spec, "new"));
+        Assert.That(FewestReady(web), Is.EqualTo(2));
+        Assert.That((_cluster.NodesOf(web), Plane.State.Service(web)!.UpdateStatus!.State), Is.EqualTo(("bbb", UpdateState.Completed)));
+    }
+
     [Test]
     public void The_old_template_returns_if_its_tasks_end_while_a_mistyped_constraint_waits()
     {
@@ -168,8 +204,10 @@ public sealed class ConstraintChangeTests
         Assert.That(Plane.Wanted(web).CountBy(task => task.Slot).Max(slot => slot.Value), Is.EqualTo(2));
     }
 
-    private static ServiceSpec Requiring(ServiceSpec spec, string label) =>
-        spec with { Template = spec.Template with { Placement = new() { Constraints = [$"node.labels.{label}==yes"] } } };
+    private static ServiceSpec Requiring(ServiceSpec spec, string labels) => spec with
+    {
+        Template = spec.Template with { Placement = new() { Constraints = [.. labels.Split(' ').Select(label => $"node.labels.{label}==yes")] } },
+    };
 
     private ServiceId Create(ModeKind mode, int? budget, UpdatePolicy? update = null)
     {

@@ -49,7 +49,7 @@ public static class DrainOutages
 
     private static OutageCause CauseOf(StateSnapshot state, Node node, ServiceTask task)
     {
-        var spec = state.SpecOf(task);
+        var spec = UpToDate.PlacementOf(state, task);
         if (task.PinnedNode is not null || !state.Nodes.Values.Any(
             other => other.IsSchedulable && NodeEligibility.RejectionOf(other, spec) is null))
             return OutageCause.NoOtherNode;

@@ -48,7 +48,7 @@ public static class TasksToEvict
     /// <summary>For a task with an unmet constraint: whether a replacement could run elsewhere.</summary>
     public static bool HasOtherNode(StateSnapshot state, ServiceTask task)
     {
-        var spec = state.SpecOf(task);
+        var spec = UpToDate.PlacementOf(state, task);
         if (task.PinnedNode is not null)
             return GlobalTasks.HasEligibleNode(state, task.ServiceId, spec);
         return !VolumeFailover.IsPinnedByData(state, task)
@@ -62,7 +62,7 @@ public static class TasksToEvict
             || (VolumeFailover.IsPinnedByData(state, task) && HasOnlyHostChanged(state, task)));
 
     private static bool HasOnlyHostChanged(StateSnapshot state, ServiceTask task) =>
-        state.Node(task.NodeId!.Value) is { } node && ParsedConstraints.Of(state.SpecOf(task)).Hard
+        state.Node(task.NodeId!.Value) is { } node && ParsedConstraints.Of(UpToDate.PlacementOf(state, task)).Hard
             .All(constraint => constraint is null || constraint.IsReportedByHost || constraint.Matches(node));
 
     /// <summary>If a node or its engine is unreachable, its reported labels and resources may be incomplete.</summary>
@@ -71,7 +71,11 @@ public static class TasksToEvict
 
     private static string? UnmetConstraint(StateSnapshot state, ServiceTask task, Node node)
     {
-        foreach (var constraint in ParsedConstraints.Of(state.SpecOf(task)).Hard)
+        // Comparing two revisions is costly, and matters only if the service's current spec excludes the node.
+        var isExcluded = state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
+            && !NodeEligibility.MeetsConstraints(node, service.Spec);
+        var spec = isExcluded ? UpToDate.PlacementOf(state, task) : state.SpecOf(task);
+        foreach (var constraint in ParsedConstraints.Of(spec).Hard)
             // MayStay: the service's newer spec allows this node, and is otherwise equivalent to the task's spec.
             if (constraint?.Matches(node) == false && !UpToDate.MayStay(state, task, node))
                 return $"node {node.Description.Hostname} no longer satisfies {constraint.Text}";

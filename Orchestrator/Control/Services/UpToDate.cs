@@ -4,7 +4,8 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Decides which tasks can keep running after a template change: those that would run identically and whose node meets
-/// the new constraints. The restart policy is always read from the current spec.
+/// the new constraints. The restart policy is always read from the current spec, and after the update, so are the
+/// constraints.
 /// </summary>
 public sealed class UpToDate(StateSnapshot state, Service service)
 {
@@ -14,7 +15,14 @@ public sealed class UpToDate(StateSnapshot state, Service service)
 
     /// <summary>Unlike <see cref="Includes"/>, false for an old task kept by Kubernetes' OnDelete strategy.</summary>
     public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
-        || (IsEquivalent(task) && (task.Status.State.IsTerminal() || IsOnAllowedNode(task)));
+        || (IsEquivalent(task) && (task.Status.State.IsTerminal() || IsOnAllowedNode(task) || HasNodeChanged(task)));
+
+    /// <summary>The spec whose constraints apply to the task: the service's, if a finished update has kept the task.
+    /// </summary>
+    public static ServiceSpec PlacementOf(StateSnapshot state, ServiceTask task) =>
+        state.Service(task.ServiceId) is { } service && new UpToDate(state, service).IsAdopted(task)
+            ? service.Spec
+            : state.SpecOf(task);
 
     /// <summary>Whether an old task may stay on a node that violates the task's constraints. It may if the current
     /// spec is otherwise equivalent and allows that node.</summary>
@@ -24,6 +32,18 @@ public sealed class UpToDate(StateSnapshot state, Service service)
 
     private bool IsOnAllowedNode(ServiceTask task) =>
         state.Node(task.NodeId) is { } node && NodeEligibility.Allows(node, service.Spec);
+
+    /// <summary>The task's node has since ceased to meet the constraints. That causes a move, not an update.</summary>
+    private bool HasNodeChanged(ServiceTask task) =>
+        IsAdopted(task) && state.Node(task.NodeId) is { } node && !NodeEligibility.MeetsConstraints(node, service.Spec);
+
+    /// <summary>Whether a finished update has kept this replica of an older revision, as it runs identically.</summary>
+    private bool IsAdopted(ServiceTask task) => task.Revision != service.TemplateRevision
+        && task is { Run: 0, PinnedNode: null, Status.State: TaskState.Running }
+        && !IsTemplateUpdateUnfinished && !WorkloadUpdates.IsOnDelete(service.Spec) && IsEquivalent(task);
+
+    private bool IsTemplateUpdateUnfinished =>
+        service.UpdateStatus is { IsInProgress: true } or { IsPaused: true } && service.UpdateChangesTemplate();
 
     /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
     private bool IsKeptByOnDelete(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)

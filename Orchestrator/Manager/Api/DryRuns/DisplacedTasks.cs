@@ -1,5 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
@@ -28,7 +29,7 @@ internal static class DisplacedTasks
     {
         if (task.PinnedNode is not null)
             return "would stop, because it belongs to this node";
-        var spec = state.SpecOf(task);
+        var spec = UpToDate.PlacementOf(state, task);
         if (!state.Nodes.Values.Any(node =>
             node.Id != task.NodeId && node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null))
             return "cannot move, because no other available node meets its constraints";
