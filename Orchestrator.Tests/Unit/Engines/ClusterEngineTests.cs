@@ -6,6 +6,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Containers;
+using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Tests.Support.Runtime.Docker;
@@ -271,6 +272,17 @@ public sealed class ClusterEngineTests
         var image = JsonNode.Parse($$"""{"Id":"{{id}}","RepoTags":["db:latest","db:2"]}""")!;
         await ImageCopies.EnsureImageAsync(name, new(view.Of(FakeNode.Id)!, image), view.Of(Far)!, null, default);
         Assert.That(_near.Requests.Select(Uri.UnescapeDataString), Has.Some.EndsWith($"/images/{exported}/get"));
+    }
+
+    [Test]
+    public async Task A_dry_run_does_not_close_the_engine_of_a_node_that_joined_after_it_began()
+    {
+        var (engines, manager) = (_host.Context.Engines, _host.Context.Manager!);
+        var dryRun = new DryRunCluster(manager);
+        await _host.ApplyAsync(Change.Create(ApiHost.SampleNode("lateid", "late")));
+        var late = engines.OfCluster(manager).Of(new NodeId("lateid"))!;
+        engines.OfCluster(dryRun.Manager);
+        Assert.That(engines.OfCluster(manager).Of(new NodeId("lateid")), Is.SameAs(late));
     }
 
     [Test]

@@ -41,8 +41,10 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
         var engines = ImmutableArray.CreateBuilder<NodeEngine>();
         lock (_lock)
         {
+            // The snapshot of a dry run may lack a node that has just joined, whose engine another request uses.
+            var live = (context.Manager ?? manager).Store.Current;
             foreach (var (id, engine) in _remote)
-                if (state.Node(id) is null && _remote.Remove(id))
+                if (live.Node(id) is null && _remote.Remove(id))
                     engine.Dispose();
             foreach (var node in state.Nodes.Values
                 .Where(node => node.Description.RunsContainers && !node.Status.HasLeft))
