@@ -49,6 +49,31 @@ public sealed class TaskChannelTests
     }
 
     [Test]
+    public async Task A_stream_sends_full_batches_and_loses_nothing_at_their_boundaries([Seeds(20)] int seed)
+    {
+        var random = new Random(seed);
+        var data = new byte[random.Next(TaskChannel.BulkBytes, 3 * TaskChannel.BulkBytes)];
+        random.NextBytes(data);
+        int[] sizes = [0, 1, 512, TaskFrame.MaxPayloadBytes - 1, TaskFrame.MaxPayloadBytes, TaskFrame.MaxPayloadBytes + 1];
+        using MemoryStream wire = new(), received = new();
+        await using (var sender = new TaskChannel(new Pipe().Reader.AsStream(), wire, None))
+        {
+            using var output = new ChannelStream(sender, _ => { }, None);
+            for (int sent = 0, count; sent < data.Length; sent += count)
+            {
+                output.Write(data, sent, count = Math.Min(sizes[random.Next(sizes.Length)], data.Length - sent));
+                Assert.That(wire.Length % TaskChannel.BulkBytes, Is.Zero);
+            }
+            output.Complete();
+        }
+        wire.Position = 0;
+        await using var receiver = new TaskChannel(wire, Stream.Null, None);
+        using var input = new ChannelStream(receiver, _ => { }, None);
+        input.CopyTo(received);
+        Assert.That(received.ToArray().AsSpan().SequenceEqual(data));
+    }
+
+    [Test]
     public async Task Signals_the_result_and_a_disconnect_overtake_input_that_nobody_reads()
     {
         var (up, down) = (new Pipe(), new Pipe());

@@ -34,6 +34,9 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
     /// <summary>Both directions have ended normally. Disposing a stream before that resets it.</summary>
     public bool IsComplete => _readsComplete && _writesComplete;
 
+    /// <summary>The peer has written more than was read, so the next read waits only for the network.</summary>
+    public bool IsInChunk => _unread > 0;
+
     /// <returns>0 after the peer's <see cref="CompleteWritesAsync"/></returns>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {

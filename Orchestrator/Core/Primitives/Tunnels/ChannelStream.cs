@@ -4,8 +4,7 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 /// <param name="warn">receives the text of standard error frames</param>
 public sealed class ChannelStream(TaskChannel channel, Action<string> warn, CancellationToken ct) : ForwardStream
 {
-    private readonly byte[] _unsent = new byte[TaskFrame.MaxPayloadBytes];
-    private int _unsentBytes;
+    private FrameBatch? _unsent;
     private ReadOnlyMemory<byte> _unread;
     private bool _hasEnded;
 
@@ -32,30 +31,31 @@ public sealed class ChannelStream(TaskChannel channel, Action<string> warn, Canc
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        _unsent ??= new();
         while (!buffer.IsEmpty)
         {
-            var count = Math.Min(buffer.Length, _unsent.Length - _unsentBytes);
-            buffer[..count].CopyTo(_unsent.AsSpan(_unsentBytes));
+            var count = Math.Min(buffer.Length, _unsent.Space.Length);
+            buffer[..count].CopyTo(_unsent.Space.Span);
             buffer = buffer[count..];
-            _unsentBytes += count;
-            if (_unsentBytes == _unsent.Length)
+            _unsent.Advance(count);
+            if (_unsent.Space.IsEmpty)
                 Flush();
         }
     }
 
     public override void Flush()
     {
-        if (_unsentBytes > 0)
-            Send(new(TaskFrameKind.Data, _unsent.AsMemory(0, _unsentBytes)));
-        _unsentBytes = 0;
+        if (_unsent is not null)
+            channel.SendBatchAsync(_unsent, ct).AsTask().GetAwaiter().GetResult();
     }
 
     /// <summary>Sends the rest of a blocking stream, each piece as soon as it was read.</summary>
     public void SendAll(Stream source)
     {
         Flush();
-        while ((_unsentBytes = source.Read(_unsent)) > 0)
-            Flush();
+        var buffer = new byte[TaskFrame.MaxPayloadBytes];
+        while (source.Read(buffer) is > 0 and var count)
+            Send(new(TaskFrameKind.Data, buffer.AsMemory(0, count)));
     }
 
     /// <summary>Half-closes the stream. Without this call the peer never treats the data as complete.</summary>

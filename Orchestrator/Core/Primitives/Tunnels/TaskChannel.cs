@@ -92,33 +92,30 @@ public sealed class TaskChannel : IAsyncDisposable
         await WriteAsync(frame);
     }
 
-    /// <summary>Sends the rest of a file or archive as data, with several full frames in each write. Every relay on
-    /// the way pays for a write with thread switches. Sends no end frame.</summary>
+    /// <summary>Sends the rest of a file or archive as data, in full batches. Sends no end frame.</summary>
     /// <param name="observe">sees each payload before it is sent</param>
     public async Task SendBulkAsync(Stream source, Action<ReadOnlySpan<byte>> observe, CancellationToken ct)
     {
-        var buffer = new byte[BulkBytes];
-        for (var hasEnded = false; !hasEnded;)
+        var batch = new FrameBatch();
+        while (await source.ReadAsync(batch.Space, ct) is > 0 and var count)
         {
-            var (length, cost) = (0, 0);
-            while (!hasEnded && buffer.Length - length > TaskFrame.HeaderBytes)
-            {
-                var space = buffer.AsMemory(length + TaskFrame.HeaderBytes);
-                space = space[..Math.Min(space.Length, TaskFrame.MaxPayloadBytes)];
-                var count = await source.ReadAtLeastAsync(space, space.Length, throwOnEndOfStream: false, ct);
-                hasEnded = count < space.Length;
-                if (count == 0)
-                    break;
-                var frame = new TaskFrame(TaskFrameKind.Data, space[..count]);
-                observe(frame.Payload.Span);
-                frame.WriteHeader(buffer.AsSpan(length));
-                (length, cost) = (length + TaskFrame.HeaderBytes + count, cost + frame.Cost);
-            }
-            Ended.ThrowIfCancellationRequested();
-            await TakeCreditAsync(cost, ct);
-            if (length > 0)
-                await TryWriteAsync(buffer.AsMemory(0, length));
+            observe(batch.Space.Span[..count]);
+            batch.Advance(count);
+            if (batch.Space.IsEmpty)
+                await SendBatchAsync(batch, ct);
         }
+        await SendBatchAsync(batch, ct);
+    }
+
+    /// <inheritdoc cref="SendAsync"/>
+    internal async ValueTask SendBatchAsync(FrameBatch batch, CancellationToken ct)
+    {
+        if (batch.Take() is not ({ IsEmpty: false } frames, var cost))
+            return;
+        ct.ThrowIfCancellationRequested();
+        Ended.ThrowIfCancellationRequested();
+        await TakeCreditAsync(cost, ct);
+        await TryWriteAsync(frames);
     }
 
     public async Task SendAllAsync(Stream source, CancellationToken ct)

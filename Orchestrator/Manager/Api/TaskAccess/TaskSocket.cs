@@ -95,7 +95,10 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     {
         var buffer = new byte[BufferBytes];
         while (await ReceiveAsync(buffer, ct) is { } count)
+        {
             await stream.WriteAsync(buffer.AsMemory(0, count), ct);
+            buffer = NextBuffer(buffer, count);
+        }
         await stream.CompleteWritesAsync(ct);
     }
 
@@ -127,9 +130,14 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         int count;
         while ((count = await stream.ReadAsync(buffer, ct)) > 0)
         {
+            while (stream.IsInChunk && count < buffer.Length) // HTTP/2 delivers a chunk in small pieces
+                count += await stream.ReadAsync(buffer.AsMemory(count), ct);
             await socket.SendAsync(buffer.AsMemory(0, count), WebSocketMessageType.Binary, endOfMessage: true, ct);
-            if (count == BufferBytes && buffer.Length == BufferBytes) // a download, not a terminal
-                buffer = new byte[TaskChannel.BulkBytes];
+            buffer = NextBuffer(buffer, count);
         }
     }
+
+    /// <summary>A copy fills the first buffer and gets a larger one, which a terminal does not need.</summary>
+    private static byte[] NextBuffer(byte[] buffer, int count) =>
+        count == BufferBytes && buffer.Length == BufferBytes ? new byte[TaskChannel.BulkBytes] : buffer;
 }
