@@ -57,10 +57,9 @@ internal sealed class TaskAccessBenchmark
         var (source, copy) = (Path.Combine(_cluster.Manager.Scratch, "source"), Path.Combine(_cluster.Manager.Scratch, "copy"));
         (await Programs.RunAsync("sh", "-c", $"head -c {Megabytes}000000 /dev/urandom >{source}")).Succeeded();
         var checksum = Checksum(await Programs.RunAsync("md5sum", source));
-        var resident = Daemons.Select(daemon => Kilobytes(daemon, "VmRSS:")).ToList();
         var missed = MissedHeartbeats();
-        foreach (var daemon in Daemons)
-            await File.WriteAllTextAsync($"/proc/{daemon.Pid}/clear_refs", "5"); // resets VmHWM
+        using var sampling = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        var peak = PeakAnonymousKilobytesAsync(sampling);
 
         var seconds = new List<(string Way, string Direction, double Seconds)>();
         for (var round = 0; round < BenchmarkSize.Of(3, smoke: 1); round++)
@@ -81,8 +80,8 @@ internal sealed class TaskAccessBenchmark
             Figures.Report($"access.{client}.{direction}_engine_mb_per_s", Speed(Engine, direction), "MB/s");
             Figures.Report($"access.{client}.{direction}_speed_to_engine", Speed(client, direction) / Speed(Engine, direction), "");
         }
-        var growth = Daemons.Zip(resident, (daemon, before) => Kilobytes(daemon, "VmHWM:") - before).Max();
-        Figures.Report($"access.{client}.largest_daemon_growth_mb", growth * 1024 / 1e6, "MB");
+        sampling.Dispose();
+        Figures.Report($"access.{client}.peak_daemon_anonymous_mb", await peak * 1024 / 1e6, "MB");
         Figures.Report($"access.{client}.missed_heartbeats", MissedHeartbeats() - missed, "");
 
         double Speed(string way, string direction) => Megabytes
@@ -94,6 +93,15 @@ internal sealed class TaskAccessBenchmark
     private static long Kilobytes(DaemonProcess daemon, string field) => long.Parse(
         File.ReadLines($"/proc/{daemon.Pid}/status").Single(line => line.StartsWith(field, StringComparison.Ordinal))[field.Length..^2],
         CultureInfo.InvariantCulture);
+
+    /// <summary>The resident size would also count up to 60 MB of the binary, which a daemon maps and releases.</summary>
+    private async Task<long> PeakAnonymousKilobytesAsync(PeriodicTimer sampling)
+    {
+        var peak = 0L;
+        while (await sampling.WaitForNextTickAsync())
+            peak = Math.Max(peak, Daemons.Max(daemon => Kilobytes(daemon, "RssAnon:")));
+        return peak;
+    }
 
     private int MissedHeartbeats() => Daemons.Sum(daemon => daemon.ReadLog().Split("missed heartbeats").Length - 1);
 
