@@ -198,7 +198,7 @@ internal sealed class ControlPlane(int seed = 1)
         var decision = ServiceReconciler.Decide(context, id);
         if (ReferenceEquals(decision, Decision.Nothing) && context.State.Service(id) is { } service)
         {
-            var reconciled = ServiceReconciler.Reconcile(context, service);
+            var reconciled = ServiceReconciler.Reconcile(context, service, out _);
             // An NUnit constraint and its message would cost more than the decision.
             if (!reconciled.Changes.IsEmpty || reconciled.RequeueAt is not null)
                 Assert.Fail($"the fast path missed {reconciled} for {service}");

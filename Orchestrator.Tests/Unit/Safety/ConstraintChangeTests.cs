@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -62,6 +63,20 @@ public sealed class ConstraintChangeTests
         Plane.UpdateService(web, spec => Requiring(spec, "new"));
         Assert.That(FewestReady(web), Is.EqualTo(2));
         Assert.That((_cluster.NodesOf(web), Plane.State.Service(web)!.UpdateStatus!.State), Is.EqualTo(("bbb", UpdateState.Completed)));
+    }
+
+    [Test]
+    public void Another_node_wakes_a_service_only_while_a_task_waits_for_one([Values] bool isWaiting)
+    {
+        Label("web", "a");
+        var web = Create(ModeKind.Replicated, budget: 1);
+        if (isWaiting)
+            Label("web");
+        var (controller, before) = (new ServiceController(), Plane.State);
+        controller.Decide(new ReconcileContext(before, Plane.Now, Plane.Ids), web.Value);
+        Plane.ChangeNode("b", node => node with { Spec = node.Spec with { Labels = node.Spec.Labels.Add("web", "yes") } });
+        var woken = controller.KeysOf(new StateChange(Plane.State, [new ChangedKey(Table.Nodes, "b")]), before);
+        Assert.That(woken.Contains(web.Value), Is.EqualTo(isWaiting));
     }
 
     [Test]

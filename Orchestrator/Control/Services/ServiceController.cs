@@ -12,6 +12,9 @@ public sealed class ServiceController : IController
     /// <summary>The services that needed no change at their last reconciliation.</summary>
     private readonly HashSet<ServiceId> _steady = [];
 
+    /// <summary>The services with a task that must move, but stays until another node can run it.</summary>
+    private readonly HashSet<string> _awaitingNode = new(StringComparer.Ordinal);
+
     /// <summary>By removed service, the removed services that wait for the end of its own wait.</summary>
     private readonly Dictionary<ServiceId, HashSet<string>> _nextInChain = [];
 
@@ -32,11 +35,15 @@ public sealed class ServiceController : IController
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         var id = new ServiceId(key);
-        var decision = ServiceReconciler.Decide(context, id, out var isSteady);
+        var decision = ServiceReconciler.Decide(context, id, out var isSteady, out var awaitsNode);
         if (isSteady)
             _steady.Add(id);
         else
             _steady.Remove(id);
+        if (awaitsNode)
+            _awaitingNode.Add(key);
+        else
+            _awaitingNode.Remove(key);
         if (context.State.Service(id) is null
             && context.State.RevisionsOf(id).LastOrDefault() is { DeferredStop: not null } last
             && RemovalOrder.WaitingDependentOf(context.State, last) is { } dependent
@@ -111,7 +118,7 @@ public sealed class ServiceController : IController
         return found;
     }
 
-    /// <summary>The services that a change of the node affects: it may move their tasks, or add global tasks.</summary>
+    /// <summary>The services that a change of the node affects: their tasks may leave it, or go to it.</summary>
     private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)
     {
         var (node, old) = (now.Node(id), before.Node(id));
@@ -122,6 +129,6 @@ public sealed class ServiceController : IController
             return [];
         var servicesOnNode = now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct();
         return servicesOnNode.SelectMany(service => DependentsOf(service, now, before).Prepend(service.Value))
-            .Concat(_index.Global).Distinct(StringComparer.Ordinal);
+            .Concat(_index.Global).Concat(_awaitingNode).Distinct(StringComparer.Ordinal);
     }
 }

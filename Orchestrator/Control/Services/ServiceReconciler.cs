@@ -8,11 +8,12 @@ namespace Orchestrator.Control.Services;
 /// <summary>Reconciles a service's tasks with its spec, like a ReplicaSet controller. Pure: returns changes.</summary>
 public static class ServiceReconciler
 {
-    public static Decision Decide(ReconcileContext context, ServiceId id) => Decide(context, id, out _);
+    public static Decision Decide(ReconcileContext context, ServiceId id) => Decide(context, id, out _, out _);
 
-    internal static Decision Decide(ReconcileContext context, ServiceId id, out bool isSteady)
+    /// <param name="awaitsNode">a task must move, but stays because no other node can run it</param>
+    internal static Decision Decide(ReconcileContext context, ServiceId id, out bool isSteady, out bool awaitsNode)
     {
-        isSteady = false;
+        (isSteady, awaitsNode) = (false, false);
         if (context.State.Service(id) is not { } service)
             return Removal.Decide(new TaskPlan(context, id), id);
         var areTasksSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
@@ -21,7 +22,7 @@ public static class ServiceReconciler
         if ((mark ?? OneShotHistory.Unstored(context.State, service)) is { } record)
             return new Decision([record], null);
         isSteady = areTasksSteady;
-        var decision = isSteady ? Decision.Nothing : Reconcile(context, service);
+        var decision = isSteady ? Decision.Nothing : Reconcile(context, service, out awaitsNode);
         // Revisions also accumulate while no task changes, as in a stopped service.
         return decision.Changes.IsEmpty && Revisions.PruneHistory(context, service).ToList() is [_, ..] expired
             ? decision with { Changes = [Change.Precondition(service), .. expired] }
@@ -29,8 +30,9 @@ public static class ServiceReconciler
     }
 
     /// <summary>The full reconciliation, without the fast path for a service that needs no changes.</summary>
-    internal static Decision Reconcile(ReconcileContext context, Service service)
+    internal static Decision Reconcile(ReconcileContext context, Service service, out bool awaitsNode)
     {
+        awaitsNode = false;
         if (FormerNetworks.Release(context.State, service) is { } release)
             return new Decision([release], null);
         var (id, plan, historyLimit) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
@@ -47,6 +49,7 @@ public static class ServiceReconciler
             HeldTasks.Apply(plan);
         else
             ReconcileTasks(plan, service, progress);
+        awaitsNode = progress.AwaitsNode;
         Reaper.Apply(plan, historyLimit); // deletes removed tasks, and history beyond the limit
         var decision = plan.ToDecision();
         // Checking for the update's end may request a requeue, so the decision is built again.

@@ -40,6 +40,9 @@ internal sealed class UpdateProgress
 
     public HandoverOrder Order { get; } // whether an old task stops before or after its replacement starts
 
+    /// <summary>Whether a task examined so far violates its constraints, and stays for lack of another node.</summary>
+    public bool AwaitsNode => _isKept.ContainsValue(true);
+
     public bool MustBeReplaced(ServiceTask task) => CauseOf(task) is not null;
 
     /// <summary>Why the task must be replaced now: the update, or a move to another node. Otherwise null.</summary>
