@@ -126,7 +126,7 @@ internal sealed class LabCluster : IAsyncDisposable
     }
 
     /// <summary>How the daemon of host I starts.</summary>
-    public static DaemonSetup SetupOf(Lab lab, int host, string runtime) => new()
+    public static DaemonSetup SetupOf(Lab lab, int host, string runtime) => new DaemonSetup
     {
         Prefix = lab.RunIn(host),
         Runtime = runtime,
@@ -137,5 +137,5 @@ internal sealed class LabCluster : IAsyncDisposable
         ],
         // The same insecure registries as the lab's engines.
         Environment = ImmutableSortedDictionary<string, string>.Empty.Add("SWARMNET_INSECURE_REGISTRIES", $"{lab.Network}.0/24"),
-    };
+    }.ForSharedCores();
 }

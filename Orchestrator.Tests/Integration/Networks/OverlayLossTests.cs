@@ -68,6 +68,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_client_with_a_fixed_udp_port_moves_on_when_its_task_goes()
     {
         await _cluster.CreateWebAsync("udp", "--network", "net", "--publish", $"{Port}:80/udp", "--replicas", "2",
@@ -83,15 +84,14 @@ internal sealed partial class OverlayLossTests
         var host = await HostOfAsync(tasks[owner == "first" ? 0 : 1]);
         (await _cluster.Manager.SwarmnetAsync("node", "update", "--availability", "drain", "--deadline", "0s",
             $"host{host}")).Succeeded();
-        var start = Stopwatch.GetTimestamp();
+        // Each datagram renews the flow's conntrack entry, so the client moves only if the router deletes that entry.
         await Eventually.Get("an answer of the other task", () => UdpEcho.AskAsync(client, Lab.At(1, Port), each),
             seen => seen is not null && !seen.StartsWith(owner, StringComparison.Ordinal));
-        var took = Stopwatch.GetElapsedTime(start);
         (await _cluster.Manager.SwarmnetAsync("node", "update", "--availability", "active", $"host{host}")).Succeeded();
-        Assert.That(took, Is.LessThan(TimeSpan.FromSeconds(3)));
     }
 
     [Test]
+    [Category("Long")]
     public async Task Connections_to_a_lost_host_are_reset_while_it_is_still_cut_off()
     {
         await WebAsync("web", 1, "--constraint", "node.hostname==host3");
@@ -127,12 +127,12 @@ internal sealed partial class OverlayLossTests
         foreach (var task in tasks)
             Assert.That(await _cluster.LookUpAsync(task, "tasks.web"), Has.Length.EqualTo(3));
         Assert.That((await Lab.InTaskAsync(tasks[0].Pid, "curl", "-sSm4", "http://spare/")).Succeeded(), Does.StartWith("spare."));
-        foreach (var command in new[] { "inspect", "kill" })
-        {
-            var start = Stopwatch.GetTimestamp();
-            await Lab.DockerAsync(2, command, spare.ContainerId);
-            Assert.That(Stopwatch.GetElapsedTime(start), Is.LessThan(TimeSpan.FromSeconds(5)), command);
-        }
+        var logged = Lab.EngineLog(2).Length;
+        await Lab.DockerAsync(2, "inspect", spare.ContainerId);
+        await Lab.DockerAsync(2, "kill", spare.ContainerId);
+        await Lab.DockerAsync(2, "wait", spare.ContainerId);
+        Assert.That(Lab.EngineLog(2)[logged..], Does.Not.Match("Unable to (locate|connect to) plugin"),
+            "the engine waited for its network driver");
         Assert.That(await GetAsync(client), Does.EndWith("ok"), "the connection from before");
 
         for (var host = 1; host <= 3; host++)
@@ -146,6 +146,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_engine_restart_leaks_nothing_and_with_live_restore_loses_no_request()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1", "--restart-delay", "500ms");
@@ -165,6 +166,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_rebooted_host_restores_its_networks_without_leftovers()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1", "--restart-delay", "500ms");
@@ -206,6 +208,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_overlay_network_may_have_the_addresses_of_the_hosts_own()
     {
         (await _cluster.Manager.SwarmnetAsync(

@@ -16,7 +16,7 @@ internal sealed class VolumeMoveFaultTests
     [OneTimeSetUp]
     public async Task UpAsync()
     {
-        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Hosts.Length, arguments: ["--raft-election", "4s"]);
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Hosts.Length);
         await _cluster.PromoteAllAsync();
         _database = new(_cluster);
         await _database.DeployAsync();

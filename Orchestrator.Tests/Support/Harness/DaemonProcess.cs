@@ -28,6 +28,15 @@ internal sealed record DaemonSetup
 
     public ImmutableSortedDictionary<string, string> Environment { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>
+    /// Lengthens the election timeout, so that other clusters on the same cores cannot depose a leader. A leader that
+    /// has exited is still replaced sooner. Tests that run alone keep the default, and a flag overrides both.
+    /// </summary>
+    public DaemonSetup ForSharedCores() =>
+        TestContext.CurrentContext.Test.AllCategories().Any(category => category is "Quiet" or "Benchmark")
+            ? this
+            : this with { Environment = Environment.SetItem("SWARMNET_RAFT_ELECTION", "4s") };
 }
 
 /// <summary>A real daemon process with its own directories and ports. Disposal also kills its tasks.</summary>

@@ -163,6 +163,8 @@ public sealed class Lab : IAsyncDisposable
     public int EnginePid(int host) => int.Parse(
         File.ReadAllText(Path.Combine(Directory, Text(host), "pid")), CultureInfo.InvariantCulture);
 
+    public string EngineLog(int host) => File.ReadAllText(Path.Combine(Directory, Text(host), "dockerd.log"));
+
     /// <summary>The docker CLI against host I's engine; returns its output.</summary>
     public Task<string> DockerAsync(int host, params string[] args) =>
         ScriptAsync(default, ["docker", Text(host), .. args]);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
@@ -262,12 +261,11 @@ public sealed class ExplainEndpointTests
             Spec = new NodeSpec { Availability = at % 2 == 0 ? Availability.Active : Availability.Pause },
         }))]);
         await host.PostAsync("/swarmnet/v1/explain/services", Spec("warm", 1));
-        var watch = Stopwatch.StartNew();
+        var before = Environment.CpuUsage.TotalTime;
         var plan = (await host.PostAsync("/swarmnet/v1/explain/services", Spec("dry", 10_000))).Json["Next"]!;
-        Assert.That(watch.Elapsed, Is.LessThan(TimeSpan.FromSeconds(10)), "a loaded machine");
+        Assert.That(Environment.CpuUsage.TotalTime - before, Is.LessThan(TimeSpan.FromSeconds(10)), "CPU time");
         Assert.That(((int)plan["Nodes"]!, (int)plan["Fitting"]!, plan["Best"]!.AsArray().Count), Is.EqualTo((10_002, 5001, 500)));
         Assert.That((int)plan["LeftOut"]!, Is.EqualTo(10_002 - 500 - 100));
-        TestContext.Out.WriteLine(watch.Elapsed);
     }
 
     /// <summary>Sets the node's networking status, as its agent would.</summary>

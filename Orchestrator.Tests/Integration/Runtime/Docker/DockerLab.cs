@@ -37,7 +37,8 @@ public abstract class DockerLab
         await Engine.DisposeAsync();
     }
 
-    protected EngineClient Client() => new(DockerEndpoint.Parse("unix://" + Lab.Socket(1)), TimeProvider.System);
+    protected EngineClient Client(TimeProvider? time = null) =>
+        new(DockerEndpoint.Parse("unix://" + Lab.Socket(1)), time ?? TimeProvider.System);
 
     protected RuntimeTask Next(string script) => Next(RuntimeTasks.Shell(script));
 

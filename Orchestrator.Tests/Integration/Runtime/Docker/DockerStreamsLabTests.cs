@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Orchestrator.NodeAgent.Runtime;
@@ -113,20 +112,23 @@ public sealed class DockerStreamsLabTests : DockerLab
     public async Task A_hung_engine_times_out_and_is_usable_again_once_it_resumes()
     {
         var id = await StartAsync(Next("sleep 1000"));
+        var time = new FakeTimeProvider();
+        await using var engine = RuntimeTasks.Runtime(Client(time));
+        await engine.InspectAsync(id, default); // negotiates the API version, so the next call starts its timer at once
         await Lab.HangEngine(1);
         try
         {
-            var clock = Stopwatch.StartNew();
-            var e = await Failing.Of(() => Engine.InspectAsync(id, default));
+            var inspecting = engine.InspectAsync(id, default);
+            time.Advance(TimeSpan.FromSeconds(10));
+            var e = await Failing.Of(() => inspecting.WaitAsync(Patience));
             Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Unavailable));
-            Assert.That(e.Message, Does.Contain("did not respond"));
-            Assert.That(clock.Elapsed, Is.LessThan(TimeSpan.FromSeconds(15)));
+            Assert.That(e.Message, Does.Contain("did not respond within 10 s"));
         }
         finally
         {
             await Lab.ResumeEngine(1);
         }
-        Assert.That((await Engine.InspectAsync(id, default))!.State, Is.EqualTo(ContainerState.Running));
+        Assert.That((await engine.InspectAsync(id, default))!.State, Is.EqualTo(ContainerState.Running));
     }
 
     private async Task AbandonAsync(ContainerObservation container, int streams)
