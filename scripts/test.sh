@@ -15,9 +15,9 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on cores that other tests need
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
-parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations generated-1 generated-2
-  generated-3 soak chaos benchmarks database postgres-guides applications newest-engine installation tutorial machines
-  machine-stack reboots machine-reboot)
+parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 labs-3 load operations generated-1
+  generated-2 generated-3 soak chaos benchmarks database postgres-guides applications newest-engine installation
+  tutorial machines machine-stack reboots machine-reboot)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -184,6 +184,7 @@ run_all() {
   # The JIT's optimization would not pay off for the released versions and the test hosts (milliseconds, hexadecimal).
   DOTNET_TC_CallCountingDelayMs=FFFF run_lanes cluster "$concurrent&TestCategory!=Component" 4
   run_integration quiet 'TestCategory!=Long&TestCategory=Quiet'
+  step fixture-times scripts/testing/fixtures.py check
 }
 
 # Not a test in a lane, because it downloads Debian's packages.
@@ -198,7 +199,7 @@ run_on_newest_engine() {
     condition+="|FullyQualifiedName~.${name}Tests"
   done
   required_step newest-engine-download scripts/lab-cache newest-engine
-  LAB_ENGINE=newest run_integration newest-engine "($condition)&TestCategory!=Long"
+  LAB_ENGINE=newest run_integration newest-engine "$condition"
 }
 
 run_part() {
@@ -220,18 +221,18 @@ run_native_part() {
   other+='&FullyQualifiedName!~.Integration.Applications.'
   local guides='FullyQualifiedName~.PointInTimeTests.|FullyQualifiedName~.PostgresUpgradeTests.'
   other+='&FullyQualifiedName!~.PointInTimeTests.&FullyQualifiedName!~.PostgresUpgradeTests.'
+  local short='FullyQualifiedName~.A_short_' operations='FullyQualifiedName~.Operations.&FullyQualifiedName!~.A_short_'
   start_native_build
   case $1 in labs-? | benchmarks | installation) build_releases ;; esac
   await_prerequisites
   use_native_build
   case $1 in
-    labs-1) run_lanes long "$concurrent" 8 1 4 ;;
-    labs-2) run_lanes long "$concurrent" 8 5 8 ;;
-    load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations.&FullyQualifiedName!~.Soak.&$other" ;;
-    operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations.&FullyQualifiedName!~.Generated.&$other" ;;
+    labs-?) run_lanes long "$concurrent" 12 $((${1#*-} * 4 - 3)) $((${1#*-} * 4)) ;;
+    load) run_integration "$1" "$quiet&(FullyQualifiedName!~.Operations.|$short)&FullyQualifiedName!~.Soak.&$other" ;;
+    operations) run_integration "$1" "$quiet&$operations&FullyQualifiedName!~.Generated.&$other" ;;
     generated-?)
       SWARMNET_OPERATIONS_SEEDS=$(seq -s, $((${1#*-} * 4 - 3)) $((${1#*-} * 4))) \
-        run_integration "$1" "$quiet&FullyQualifiedName~.Generated." ;;
+        run_integration "$1" "$quiet&$operations&FullyQualifiedName~.Generated." ;;
     database) run_integration "$1" "$quiet&($database)" ;;
     postgres-guides) run_integration "$1" "$quiet&($guides)" ;;
     applications) run_integration "$1" "$quiet&FullyQualifiedName~.Integration.Applications." ;;

@@ -4,6 +4,7 @@
 usage: fixtures.py lanes GROUP COUNT   print one test filter per lane; every test matches exactly one
        fixtures.py slowest             print the ten slowest fixtures of the last run
        fixtures.py record              update fixture-times.txt from the last run
+       fixtures.py check               fail if a fixture of --all ran without a recorded time
 """
 import collections
 import pathlib
@@ -12,7 +13,8 @@ import xml.etree.ElementTree as xml
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TIMES = ROOT / "scripts/testing/fixture-times.txt"
-GROUPS = ("component", "cluster", "quiet", "long")
+ALL_TIER = ("component", "cluster", "quiet")
+GROUPS = (*ALL_TIER, "long")
 
 # Seconds, set-up included, by group and fixture class.
 Times = dict[tuple[str, str], float]
@@ -76,13 +78,19 @@ def print_filters(lanes: list[list[str]]) -> None:
 
 
 def record() -> None:
-    """Keeps the times of fixtures that did not run."""
+    """Replaces the groups of --all that ran. The long lanes run in parts, so their other fixtures keep their times."""
     fresh = {key: seconds for key, seconds in measured().items() if key[0] in GROUPS}
-    # A fixture's categories may have moved it to another group.
-    rerun = {(group == "long", name) for group, name in fresh}
-    kept = {key: seconds for key, seconds in recorded().items() if (key[0] == "long", key[1]) not in rerun}
+    replaced = {group for group, _ in fresh if group in ALL_TIER}
+    kept = {key: seconds for key, seconds in recorded().items() if key[0] not in replaced}
     lines = [f"{group} {name} {seconds:.0f}\n" for (group, name), seconds in sorted((kept | fresh).items())]
     TIMES.write_text("".join(lines), encoding="utf-8")
+
+
+def check() -> None:
+    """A fixture without a time would unbalance the lanes, and hide how much it adds to every run."""
+    missing = [f"{group} {name}" for group, name in sorted(measured().keys() - recorded().keys()) if group in ALL_TIER]
+    if missing:
+        sys.exit(f"no recorded time: {', '.join(missing)}\nRun `scripts/testing/fixtures.py record`, and commit it.")
 
 
 def main() -> None:
@@ -95,6 +103,8 @@ def main() -> None:
                 print(f"{seconds:6.0f} s  {name} ({group})")
         case ["record"]:
             record()
+        case ["check"]:
+            check()
         case _:
             sys.exit(__doc__)
 

@@ -8,8 +8,9 @@ namespace Orchestrator.Tests.Integration.Backups;
 [NonParallelizable]
 internal sealed class ContainerBackupTests : ManualTests
 {
-    [Test]
-    public async Task A_backup_keeps_the_modes_of_tmpfs_mounts_and_can_be_restored([Values] bool usesOverlay2)
+    [TestCase(false)]
+    [TestCase(true, Category = "Long")]
+    public async Task A_backup_keeps_the_modes_of_tmpfs_mounts_and_can_be_restored(bool usesOverlay2)
     {
         const string Modes = "swarmnet exec app stat -c %a /new/cache /private /www /var/run/app /data/new/tmp";
         await StartClusterAsync(hosts: 1, overlay2Hosts: usesOverlay2 ? [1] : []);
@@ -37,6 +38,7 @@ internal sealed class ContainerBackupTests : ManualTests
 
     /// <summary>The engine's buffers hold a download of such a container, so its root does not stay mounted.</summary>
     [Test]
+    [Category("Long")]
     public async Task A_backup_keeps_the_mode_of_a_tmpfs_in_a_container_with_few_files()
     {
         const string Mode = "stat -c %a /proc/$(docker inspect -f '{{.State.Pid}}' $(docker ps -q))/root/cache";

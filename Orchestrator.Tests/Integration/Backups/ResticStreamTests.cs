@@ -109,6 +109,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    [Category("Long")]
     public async Task The_snapshot_of_a_volume_without_files_is_tagged()
     {
         await MustAsync(Prepare);
@@ -122,6 +123,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    [Category("Long")]
     public async Task No_snapshot_is_saved_of_data_that_was_emptied_in_place()
     {
         await MustAsync(Prepare);

@@ -1,7 +1,7 @@
 namespace Orchestrator.Tests.Integration.Backups;
 
 /// <summary>The leader loads the dumps of a preset into a temporary container, without any command.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class RestoreTestTests : ManualTests
 {
@@ -62,7 +62,6 @@ internal sealed class RestoreTestTests : ManualTests
         await AwaitAsync($"echo $({Server}) $(docker volume ls -q)", $@"^{volumes.Replace('\n', ' ')}\s*$");
     }
 
-    [Category("Long")]
     [TestCase("-e SERVER='echo FATAL: no etcd with $(cat /run/secrets/pw); exit 3'", "exited with code 3: FATAL: no etcd with ")]
     [TestCase("-e SERVER='echo waiting on etcd; sleep 999'", "does not start in isolation: waiting on etcd")]
     [TestCase("-e SERVER='httpd -f -p 8008' -e LOAD='exit 2'", "does not start in isolation: the command exited with code 2")]
@@ -79,7 +78,7 @@ internal sealed class RestoreTestTests : ManualTests
         Assert.That(await RunAsync(Server), Is.Empty);
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_stopped_container_says_nothing_about_the_dump_and_a_policy_can_end_the_test()
     {
         await StartFakeAsync("-e LOAD='touch /loading; sleep 999'");
@@ -96,7 +95,7 @@ internal sealed class RestoreTestTests : ManualTests
         Assert.That(await RunAsync(Status), Does.Contain("turns the restore test off"));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_damaged_snapshot_is_a_problem()
     {
         await StartFakeAsync("-e SERVER='sleep 10'");
@@ -106,7 +105,7 @@ internal sealed class RestoreTestTests : ManualTests
         await AwaitAsync(Status, "test failed: (?!.*still empty)");
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_loader_that_skips_the_data_is_a_problem()
     {
         await StartFakeAsync("-e LOAD=true");
@@ -115,7 +114,7 @@ internal sealed class RestoreTestTests : ManualTests
         await AwaitAsync(Status, "test failed: .* still empty");
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_deleted_snapshot_is_a_problem()
     {
         await StartFakeAsync("-e SERVER='sleep 10'");
@@ -124,7 +123,7 @@ internal sealed class RestoreTestTests : ManualTests
         await AwaitAsync(Status, "test failed: .* no longer has it");
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_server_without_root_can_write_to_its_volume_through_its_group()
     {
         await StartFakeAsync("--user 999 --label swarmnet.fs-group=999 -e LOAD='seq 2000 >/data/rows || exit'");

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Orchestrator.Tests.Integration.Certificates;
 
 /// <summary>Managers and a worker, at which DNS points. Pebble runs on the lab's client.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class CertificateLabTests
 {
@@ -16,7 +16,6 @@ internal sealed class CertificateLabTests
     public Task Every_node_serves_a_certificate_that_is_replaced_under_load() => RunAsync(isFull: false);
 
     [Test]
-    [Category("Long")]
     public Task Every_node_serves_a_certificate_that_survives_the_leader_and_renews_under_load() => RunAsync(isFull: true);
 
     /// <param name="isFull">with three managers, a renewal that becomes due, and a leader that is killed</param>

@@ -21,9 +21,9 @@ internal sealed class ChaosTests
             await _group.DisposeAsync();
     }
 
-    /// <summary>The faults that mostly wait for timeouts run only in the long tier.</summary>
+    /// <summary>One fault of a process and one of a disk run in every tier, the others only in the long one.</summary>
     private static IEnumerable<TestCaseData> Faults => Fault.All.Select(fault =>
-        $"{fault}" is "freeze" or "disk-delay" or "deaf-leader" ? new TestCaseData(fault).SetCategory("Long") : new(fault));
+        $"{fault}" is "kill" or "disk-error" ? new(fault) : new TestCaseData(fault).SetCategory("Long"));
 
     [TestCaseSource(nameof(Faults))]
     public async Task No_acknowledged_write_is_lost_and_none_counts_twice(Fault fault)

@@ -1,6 +1,7 @@
 namespace Orchestrator.Tests.Integration.Clustering;
 
 /// <summary>Hosts that return from a snapshot, or whose manager has moved.</summary>
+[Category("Long")]
 internal sealed class ChangedHostTests
 {
     [Test]

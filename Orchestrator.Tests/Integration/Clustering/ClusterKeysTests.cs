@@ -9,6 +9,7 @@ internal sealed class ClusterKeysTests
     private const string Canary = "canary-7d1f0c55";
 
     [Test]
+    [Category("Long")]
     public async Task A_rotation_on_five_nodes_with_one_off_and_the_leader_killed_restarts_no_task()
     {
         await using var hosts = await ClusterAsync(managers: 3, workers: 1);

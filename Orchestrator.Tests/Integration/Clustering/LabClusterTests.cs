@@ -80,7 +80,6 @@ internal sealed class LabClusterTests(ClientKind client)
     }
 
     [Test]
-    [Category("Long")]
     public async Task Killing_each_daemon_in_turn_leaves_every_container_alone()
     {
         var before = await _cluster.AllContainersAsync();

@@ -16,8 +16,10 @@ internal sealed class ManagersTests
         {
             var settings = Path.Combine(_settings.FullName, $"m{host}.json");
             await File.WriteAllTextAsync(settings, "{}");
-            _managers.Add(await DaemonProcess.StartAsync(
-                new DaemonSetup { Hostname = $"m{host}", Listen = "0.0.0.0:0", MoreArguments = ["--config", settings] }));
+            _managers.Add(await DaemonProcess.StartAsync(new DaemonSetup
+            {
+                Hostname = $"m{host}", Listen = "0.0.0.0:0", MoreArguments = ["--config", settings],
+            }.ForSharedCores()));
         }
         await _managers.FormAsync();
     }
@@ -141,6 +143,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_dead_manager_can_be_removed_right_after_its_demotion()
     {
         await _managers[2].Kill9Async();
@@ -151,6 +154,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_demoted_leader_transfers_leadership_first()
     {
         var leader = await LeaderAsync(_managers[0]);
@@ -162,6 +166,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Logs_can_be_read_on_every_manager()
     {
         await _managers[0].Api.CreateAsync(ServiceSpecs.Web("web", 3));
@@ -173,6 +178,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_followed_log_and_statistics_survive_the_loss_of_the_leader()
     {
         var leader = await LeaderAsync(_managers[0]);
@@ -193,6 +199,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_manager_that_leaves_is_no_member_any_more()
     {
         Assert.That((await _managers[2].SwarmnetAsync("leave")).ExitCode, Is.Not.Zero);
@@ -258,6 +265,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_join_as_a_manager_that_fails_leaves_nothing_and_the_next_one_succeeds()
     {
         await using var fourth = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "m4" });
@@ -273,6 +281,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_leftover_Raft_log_is_not_reused_by_a_new_cluster()
     {
         var host = _managers[2];
@@ -291,6 +300,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_manager_that_restarts_under_another_address_is_found_there()
     {
         var before = await AddressAsync("m3");
@@ -304,6 +314,7 @@ internal sealed class ManagersTests
 
     /// <summary>Uses the founding manager, which has no stored join addresses.</summary>
     [Test]
+    [Category("Long")]
     public async Task A_manager_whose_damaged_log_is_moved_away_comes_back_as_a_new_member()
     {
         var raft = Path.Combine(_managers[0].DataDirectory, "raft");

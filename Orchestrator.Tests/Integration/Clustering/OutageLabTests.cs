@@ -3,7 +3,7 @@ using Orchestrator.Tests.Integration.Networks;
 namespace Orchestrator.Tests.Integration.Clustering;
 
 /// <summary>Host 2 has a stalled daemon or a stopped engine.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class OutageLabTests
 {
@@ -51,7 +51,6 @@ internal sealed class OutageLabTests
     }
 
     [Test]
-    [Category("Long")]
     public async Task A_task_ended_by_the_engine_is_restarted_on_failure_and_moves_if_the_engine_stays_down()
     {
         await CreateAsync("--replicas", "2", "--restart-condition", "on-failure", "--restart-delay", "100ms",

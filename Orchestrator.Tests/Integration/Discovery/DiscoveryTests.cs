@@ -4,6 +4,7 @@ using static Orchestrator.Tests.Integration.Discovery.DiscoveryCluster;
 namespace Orchestrator.Tests.Integration.Discovery;
 
 /// <summary>Real daemons join and find each other again through each source.</summary>
+[Category("Long")]
 internal sealed class DiscoveryTests
 {
     private const int Foreign = 8;
@@ -28,7 +29,7 @@ internal sealed class DiscoveryTests
         return JoinAndMoveAsync([11, 12], _cluster.WriteListAsync);
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task Nodes_join_and_find_moved_managers_through_a_range_that_includes_another_cluster()
     {
         _cluster.Url = $"nodes://{_cluster.Network}.[1:250]:{_cluster.Port}";
@@ -38,7 +39,7 @@ internal sealed class DiscoveryTests
         Assert.That((await foreign.Api.ReadAsync("/nodes")).AsArray(), Has.Count.EqualTo(1));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public Task Managers_that_swap_their_addresses_form_their_group_again()
     {
         _cluster.Url = $"file://{_cluster.ListFile}";
@@ -46,7 +47,7 @@ internal sealed class DiscoveryTests
         return JoinAndMoveAsync([2, 1, 4, 3], _cluster.WriteListAsync);
     }
 
-    [Test, Category("Long")]
+    [Test]
     public Task Nodes_join_and_find_moved_managers_through_address_records()
     {
         (_cluster.Url, _cluster.Options) = ($"dns://managers.test:{_cluster.Port}", [$"server={_server.Address}"]);
@@ -54,7 +55,7 @@ internal sealed class DiscoveryTests
             hosts => _server.StartDnsmasqAsync(hosts.Select(host => $"--host-record=managers.test,{_cluster.Network}.{host}")));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public Task Nodes_join_and_find_moved_managers_through_SRV_records()
     {
         (_cluster.Url, _cluster.Options) = ("dns+srv://_swarmnet._tcp.test", [$"server={_server.Address}"]);
@@ -64,13 +65,13 @@ internal sealed class DiscoveryTests
         })));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public Task Nodes_join_and_find_moved_managers_through_etcd() => ThroughStoreAsync("etcd", () => _server.StartEtcdAsync());
 
-    [Test, Category("Long")]
+    [Test]
     public Task Nodes_join_and_find_moved_managers_through_Consul() => ThroughStoreAsync("consul", () => _server.StartConsulAsync());
 
-    [Test, Category("Long")]
+    [Test]
     public async Task Nodes_join_and_find_moved_managers_through_the_ZooKeeper_plugin()
     {
         _cluster.InstallPlugin("zk");
@@ -79,7 +80,7 @@ internal sealed class DiscoveryTests
         await ThroughStoreAsync("zk", () => _server.StartZooKeeperAsync(tls: true));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_node_that_left_or_was_removed_joins_again_only_on_request()
     {
         _cluster.Url = $"nodes://{_cluster.Address(1)}";
@@ -104,7 +105,7 @@ internal sealed class DiscoveryTests
         Assert.That((await manager.Api.ReadAsync("/nodes")).AsArray(), Has.Count.EqualTo(2));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_wrong_token_is_reported_and_a_relay_is_not_kept_as_a_manager()
     {
         var manager = await _cluster.StartAsync(1, role: null);
@@ -122,7 +123,7 @@ internal sealed class DiscoveryTests
         Assert.That(worker.ReadLog(), Does.Not.Contain(token[^20..]));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_worker_that_missed_a_CA_rotation_finds_the_moved_manager()
     {
         _cluster.Url = $"nodes://{_cluster.Network}.[1:11]:{_cluster.Port}";
@@ -141,7 +142,7 @@ internal sealed class DiscoveryTests
         Assert.That(worker.ReadLog(), Does.Contain("missed a CA rotation"));
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_manager_without_a_leader_does_not_follow_a_restored_backup()
     {
         _cluster.Url = $"file://{_cluster.ListFile}";
@@ -162,7 +163,7 @@ internal sealed class DiscoveryTests
         await managers[0].WaitReachableAsync(2);
     }
 
-    [Test, Category("Long")]
+    [Test]
     public async Task A_host_that_cannot_become_a_manager_is_admitted_once_in_each_round()
     {
         var manager = await _cluster.StartAsync(1, role: null);

@@ -164,6 +164,7 @@ internal sealed class ClusterEngineLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_node_whose_engine_hangs_is_named_and_its_containers_stay_listed()
     {
         await _cluster.Lab.HangEngine(3);

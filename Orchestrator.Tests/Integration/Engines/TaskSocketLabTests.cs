@@ -41,6 +41,7 @@ internal sealed class TaskSocketLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Traefik_and_Prometheus_discover_services_through_a_restart_of_the_daemon()
     {
         var traefik = await LabTools.RequireAsync("traefik");
@@ -215,6 +216,7 @@ internal sealed class TaskSocketLabTests
 
     /// <summary>The requests of nginx-proxy, from a task that also has a monitor's mounts.</summary>
     [Test]
+    [Category("Long")]
     public async Task A_read_only_mount_shows_variables_and_its_first_refusal_opens_a_problem()
     {
         const string Stack = """

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Gateway;
 
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 internal sealed class PortInferenceLabTests
 {
     [Test]

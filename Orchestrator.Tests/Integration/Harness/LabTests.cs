@@ -6,7 +6,7 @@ using System.Net.Sockets;
 namespace Orchestrator.Tests.Integration.Harness;
 
 /// <summary>Tests the lab itself: hosts reach each other, can be partitioned, and are cleaned up fully.</summary>
-[Category("Lab"), Category("Component")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 public sealed class LabTests
 {

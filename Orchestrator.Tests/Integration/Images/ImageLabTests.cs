@@ -3,7 +3,7 @@ using System.Text;
 namespace Orchestrator.Tests.Integration.Images;
 
 /// <summary>Which image tasks run on a host with each image store, while newer images are pushed to the same tag.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 public sealed class ImageLabTests
 {
@@ -42,7 +42,6 @@ public sealed class ImageLabTests
     }
 
     [Test]
-    [Category("Long")]
     public async Task All_tasks_run_the_digest_that_the_tag_was_resolved_to()
     {
         Push("first");
@@ -80,7 +79,6 @@ public sealed class ImageLabTests
     }
 
     [Test]
-    [Category("Long")]
     public async Task The_deploy_webhook_updates_all_tasks_to_the_newest_image()
     {
         Push("first");

@@ -73,8 +73,9 @@ public sealed class PushedImageLabTests
         await WaitVersionsAsync("first", "first", "first");
     }
 
-    [Test]
-    public async Task A_node_without_the_image_gets_it_from_another_node([Values(2, 3)] int source)
+    [TestCase(2, Category = "Long")]
+    [TestCase(3)]
+    public async Task A_node_without_the_image_gets_it_from_another_node(int source)
     {
         const string image = "registry.example:5000/team/late:1";
         // The source must supply a compressed layer that came with another image, which it no longer has.
@@ -108,6 +109,7 @@ public sealed class PushedImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_prune_on_the_hosts_spares_the_pushed_images_that_services_need()
     {
         (await _cluster.PushAsync(Legacy("kept:1", _base, Layer("version", "kept")))).Succeeded();
@@ -131,6 +133,7 @@ public sealed class PushedImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_image_in_use_gets_back_the_name_that_a_system_prune_has_removed()
     {
         var pushed = (await _cluster.PushAsync(Legacy("used:1", _base, Layer("version", "used")), "--node", "host2")).Succeeded();
@@ -147,6 +150,7 @@ public sealed class PushedImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_interrupted_or_corrupt_transfer_leaves_no_image()
     {
         var before = await OnEachHostAsync("images", "-a", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}");
@@ -199,6 +203,7 @@ public sealed class PushedImageLabTests
 
     /// <param name="builder">1 has the containerd image store, and 2 the classic one</param>
     [Test]
+    [Category("Long")]
     public async Task Services_share_a_build_that_is_sent_only_if_a_node_lacks_it([Values(1, 2)] int builder)
     {
         var folder = Directory.CreateDirectory(Path.Combine(_cluster.Manager.Scratch, $"shared{builder}")).FullName;
@@ -255,6 +260,7 @@ public sealed class PushedImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_node_with_a_full_disk_removes_unneeded_images_keeps_its_task_and_takes_no_new_one()
     {
         (await _cluster.PushAsync(Legacy("spare:1", _base, Layer("version", "spare")), "--node", "host2")).Succeeded();

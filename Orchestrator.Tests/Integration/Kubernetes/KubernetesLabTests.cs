@@ -71,6 +71,7 @@ internal sealed class KubernetesLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Etcd_members_find_each_other_through_the_headless_Service()
     {
         await RunAsync("rollout", "status", Timeout, "statefulset/etcd");
@@ -82,6 +83,7 @@ internal sealed class KubernetesLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task PostgreSQL_takes_its_password_from_the_Secret_and_its_data_outlives_the_objects()
     {
         await RunAsync("rollout", "status", Timeout, "deployment/postgres");

@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration.Logs;
 [Category("Component")]
 internal sealed class TaskLogExportTests
 {
-    [TestCase("grpc")]
+    [TestCase("grpc", Category = "Long")]
     [TestCase("http/protobuf")]
     [CancelAfter(180_000)]
     public async Task Lines_arrive_in_order_after_a_failed_request_and_a_restart(string protocol, CancellationToken ct)

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>Two encrypting hosts whose own network uses link-local addresses, or has a small MTU.</summary>
 [NonParallelizable]
-[Category("Lab"), Category("Component")]
+[Category("Lab"), Category("Long")]
 public sealed class HostAddressTests
 {
     private const string AddRoutes =

@@ -99,6 +99,7 @@ public sealed class HostSettingsTests
 
     [TestCase(false, Dropped)]
     [TestCase(true, Refused)]
+    [Category("Long")]
     public async Task The_host_routes_between_its_interfaces_only_if_it_did_before(bool wasRouter, string expected)
     {
         if (wasRouter)
@@ -119,6 +120,7 @@ public sealed class HostSettingsTests
 
     [TestCase(false, Refused)]
     [TestCase(true, Dropped)]
+    [Category("Long")]
     public async Task A_bridge_is_routed_unless_it_was_in_use_without_forwarding(bool existed, string expected)
     {
         if (existed)
@@ -130,6 +132,7 @@ public sealed class HostSettingsTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task At_boot_IPv4_forwarding_is_left_to_the_engine()
     {
         await RouterLab.RestartAsync(Host, static settings => settings with { EngineBootTime = TimeSpan.MaxValue });
@@ -139,6 +142,7 @@ public sealed class HostSettingsTests
 
     [TestCase("10.97.0.1")]
     [TestCase("fd97::1")]
+    [Category("Long")]
     public async Task A_UDP_sender_follows_a_port_that_is_published_and_withdrawn(string address)
     {
         await StartAsync();
@@ -155,6 +159,7 @@ public sealed class HostSettingsTests
     [TestCase("127.0.0.53", 53, false, 0)]
     [TestCase("127.0.0.1", 9000, true, 1)]
     [TestCase("fd97::1", 9000, true, 1)]
+    [Category("Long")]
     public async Task A_program_on_one_address_keeps_only_that_address(string address, int port, bool isFirst, int reported)
     {
         await StartAsync();
@@ -174,6 +179,7 @@ public sealed class HostSettingsTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_task_with_strict_rp_filter_is_reached_on_its_second_interface()
     {
         _lab.AddNetwork(2, "back", isInternal: true);

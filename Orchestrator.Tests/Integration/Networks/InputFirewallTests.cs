@@ -128,6 +128,7 @@ public sealed class InputFirewallTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Clients_arrive_on_an_interface_that_appears_later([Values] bool failsMaintenance)
     {
         if (failsMaintenance)

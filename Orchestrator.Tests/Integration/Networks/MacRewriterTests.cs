@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>A published port whose task is on host 2, called through host 1 from outside and by a task.</summary>
 [NonParallelizable]
-[Category("Lab"), Category("Component")]
+[Category("Lab"), Category("Long")]
 internal sealed class MacRewriterTests
 {
     private const int Published = 8080;

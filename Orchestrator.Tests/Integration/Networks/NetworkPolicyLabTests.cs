@@ -5,8 +5,8 @@ namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>Allow-lists and bandwidth limits from the command line to the kernel and the proxy, on two hosts.</summary>
 [TestFixture("docker")]
-[TestFixture("process", Category = "Long")]
-[Category("Lab")]
+[TestFixture("process")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class NetworkPolicyLabTests(string runtime)
 {

@@ -60,6 +60,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_client_may_use_one_port_of_its_own_for_connections_through_several_hosts()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 3);
@@ -216,6 +217,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_redirected_connection_outlives_the_task_that_it_was_sent_to([Values] bool restarts)
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -244,6 +246,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_running_task_reaches_a_subnet_that_its_second_network_gains()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -284,6 +287,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Source_affinity_keeps_a_client_on_one_task_through_every_host()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -311,6 +315,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Ports_of_SCTP_are_published_too()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
@@ -336,6 +341,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_late_packet_does_not_reset_a_connection()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -356,6 +362,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Connections_survive_an_MTU_change_of_the_host()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -420,6 +427,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_host_whose_kernel_has_no_IPv6_carries_networks_without()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -458,6 +466,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_firewall_that_iptables_cannot_read_is_left_to_its_owner()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
@@ -487,6 +496,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_helper_that_does_not_start_keeps_no_change_waiting()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
@@ -621,6 +631,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_interface_that_is_set_down_is_repaired([Values("sn0", "up0", "vx0")] string device, [Values] bool isSetUp)
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -641,6 +652,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task The_periodic_check_notices_that_an_interface_of_the_router_was_down([Values("up0", "vx0")] string device)
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
@@ -738,6 +750,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_daemon_that_restarted_without_managers_repairs_from_the_saved_view([Values] bool flushesRules)
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
@@ -758,6 +771,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task The_connectivity_check_detects_low_MTU_blocked_ports_and_missing_rules()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 3);

@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>Service discovery and the routing mesh on three hosts, with containers and with processes.</summary>
 [TestFixture("docker")]
-[TestFixture("process")]
+[TestFixture("process", Category = "Long")]
 [Category("Lab")]
 [NonParallelizable]
 internal sealed class OverlayTests(string runtime)

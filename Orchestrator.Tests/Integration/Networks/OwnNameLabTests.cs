@@ -3,7 +3,7 @@ using Orchestrator.Tests.Integration.Backups;
 namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>A task's checks and its program call the same name, and must reach different tasks.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class OwnNameLabTests : ManualTests
 {

@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Integration.Networks;
 /// caller, because the two share no network.
 /// </summary>
 [TestFixture(false)]
-[TestFixture(true)]
+[TestFixture(true, Category = "Long")]
 [NonParallelizable]
 [Category("Lab"), Category("Component")]
 internal sealed class PublishedPortCallTests(bool usesIpv6)

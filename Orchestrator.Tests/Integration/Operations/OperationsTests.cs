@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Orchestrator.Tests.Integration.Operations;
 
 /// <summary>Seeded everyday operations and faults, against WordPress with MariaDB and three etcd members.</summary>
-[Category("Lab"), Category("Quiet")]
+[Category("Lab"), Category("Long"), Category("Quiet")]
 [NonParallelizable]
 internal sealed class OperationsTests
 {
@@ -13,7 +13,6 @@ internal sealed class OperationsTests
         [FaultKind.KillLeader]);
 
     [Test]
-    [Category("Long")]
     public Task Long_runs_lose_no_write_and_keep_the_budgets()
     {
         var seeds = (Environment.GetEnvironmentVariable("SWARMNET_OPERATIONS_SEEDS") ?? "1,2,3,4,5")
@@ -22,7 +21,6 @@ internal sealed class OperationsTests
     }
 
     [Test]
-    [Category("Long")]
     public Task A_replaced_host_that_comes_back_is_no_second_writer() => RunAsync(seeds: [100], count: 4,
         [OperationKind.Drain, OperationKind.Rebalance, OperationKind.RedeployBlog, OperationKind.Prune],
         [FaultKind.Reboot], replacesHost: true);

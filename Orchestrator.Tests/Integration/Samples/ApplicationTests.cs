@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Integration.Samples;
 /// The PostgreSQL, etcd and nginx samples on three managers. Clients on every host write to both databases all the time
 /// and record each acknowledged write in a ledger. Faults hit PostgreSQL's host, which also has an etcd member.
 /// </summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class ApplicationTests
 {
@@ -43,8 +43,7 @@ internal sealed class ApplicationTests
     [OneTimeSetUp]
     public async Task DeployAsync()
     {
-        // The databases share two cores and one disk with the managers, which must not cause an election.
-        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Hosts.Length, arguments: ["--raft-election", "4s"]);
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Hosts.Length);
         var images = (await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", "images")).Succeeded();
         await Task.WhenAll(Hosts.Select(host => Lab.DockerAsync(host, "load", "-qi", images)));
         await _cluster.PromoteAllAsync();
@@ -100,7 +99,6 @@ internal sealed class ApplicationTests
     }
 
     [Test]
-    [Category("Long")]
     public async Task A_drain_makes_the_databases_wait_for_their_node_and_loses_no_write()
     {
         await RunAsync("node", "update", "--availability", "drain", $"host{_postgresHost}");
@@ -112,7 +110,6 @@ internal sealed class ApplicationTests
     }
 
     [Test]
-    [Category("Long")]
     public async Task A_partition_starts_no_second_database_and_loses_no_write()
     {
         await Lab.Cut(_postgresHost);
@@ -124,7 +121,6 @@ internal sealed class ApplicationTests
     }
 
     [Test]
-    [Category("Long")]
     public async Task An_engine_restart_loses_no_write()
     {
         await Lab.StopEngine(_postgresHost);

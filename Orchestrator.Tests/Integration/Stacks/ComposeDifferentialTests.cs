@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration.Stacks;
 /// After each step, a project's script <c>observe</c> runs in the containers of its service <c>app</c>, and must print
 /// the same under both.
 /// </summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class ComposeDifferentialTests
 {

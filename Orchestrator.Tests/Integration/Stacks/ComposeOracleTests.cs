@@ -36,7 +36,10 @@ internal sealed class ComposeOracleTests
 
     private string _compose = "";
 
-    private static IEnumerable<int> Seeds => Enumerable.Range(1, int.TryParse(Environment.GetEnvironmentVariable("SEEDS"), out var count) ? count : 150);
+    private static IEnumerable<int> Seeds => Enumerable.Range(1,
+        int.TryParse(Environment.GetEnvironmentVariable("SEEDS"), out var count)
+            ? count
+            : TestScale.Choose(sample: 40, all: 40, longRun: 150));
 
     [OneTimeSetUp]
     public async Task FindComposeAsync() => _compose = await LabTools.RequireAsync("docker-compose");

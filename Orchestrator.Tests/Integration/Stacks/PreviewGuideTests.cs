@@ -3,7 +3,7 @@ using Orchestrator.Tests.Integration.Backups;
 namespace Orchestrator.Tests.Integration.Stacks;
 
 /// <summary>Runs the commands of "Give each pull request a preview" with the token of its pipeline, beside production.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class PreviewGuideTests : ManualTests
 {

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Stacks;
 
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 internal sealed class SetupStepLabTests
 {
     [Test]

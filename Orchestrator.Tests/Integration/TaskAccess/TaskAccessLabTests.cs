@@ -7,7 +7,7 @@ using Orchestrator.Tests.Integration.Volumes;
 namespace Orchestrator.Tests.Integration.TaskAccess;
 
 /// <summary>exec, cp and port-forward through the manager on host 2, to a task of the user nobody on host 3.</summary>
-[TestFixture("docker"), TestFixture("process"), Category("Lab"), NonParallelizable]
+[TestFixture("docker"), TestFixture("process", Category = "Long"), Category("Lab"), NonParallelizable]
 internal sealed class TaskAccessLabTests(string runtime)
 {
     private const string Target = "web.host3";

@@ -2,7 +2,7 @@ using Orchestrator.Tests.Integration.Gateway;
 
 namespace Orchestrator.Tests.Integration.Traffic;
 
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class CanaryLabTests
 {

@@ -6,6 +6,7 @@ namespace Orchestrator.Tests.Integration.Usage;
 internal sealed class UsageSamplingTests
 {
     [Test]
+    [Category("Long")]
     public async Task The_CPU_of_a_busy_process_task_reaches_the_leader()
     {
         await using var daemon = await DaemonProcess.StartAsync();

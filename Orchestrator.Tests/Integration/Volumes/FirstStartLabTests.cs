@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Volumes;
 
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class FirstStartLabTests
 {

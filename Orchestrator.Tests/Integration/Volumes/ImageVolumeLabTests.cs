@@ -49,6 +49,7 @@ internal sealed class ImageVolumeLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task The_data_is_saved_with_a_named_parent_and_survives_a_restart_of_the_engine()
     {
         if (Programs.Find("restic") is null)

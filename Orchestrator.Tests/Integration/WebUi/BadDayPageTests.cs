@@ -6,6 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Orchestrator.Tests.Integration.WebUi;
 
 /// <summary>A rollback, a restore and a rotation in a real browser. A viewer sees each, and a deployer performs it.</summary>
+[Category("Long")]
 internal sealed class BadDayPageTests
 {
     private const string Markup = "<img src=x onerror=alert(1)>";

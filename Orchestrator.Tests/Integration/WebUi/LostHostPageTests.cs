@@ -6,6 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Orchestrator.Tests.Integration.WebUi;
 
 /// <summary>The daemon of the worker host2 was killed, has returned, and was killed again.</summary>
+[Category("Long")]
 internal sealed class LostHostPageTests
 {
     private readonly DaemonGroup _daemons = [];

@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Orchestrator.Tests.Integration.WebUi;
 
 /// <summary>Pages show what was observed, and say what they hide. Each test has its own namespace on one daemon.</summary>
+[Category("Long")]
 internal sealed class ObservedPageTests
 {
     private PageBrowser? _browser;

@@ -9,6 +9,7 @@ namespace Orchestrator.Tests.Integration.WebUi;
 /// <summary>Performs every action of the web UI with each kind of credential. An offered action must succeed. The command
 /// of any other must be refused, and the administrator then runs it, so that the next action finds the same cluster.
 /// </summary>
+[Category("Long")]
 internal sealed class OfferedActionTests
 {
     private const string Stack = "services: {web: {image: sleep, command: '999', network_mode: none, hostname: NAME, deploy: {replicas: 0}}}";
@@ -25,11 +26,11 @@ internal sealed class OfferedActionTests
 
     /// <remarks>A task on a process node needs a permission that only administrators and writable tokens have.</remarks>
     [TestCase("ui", 31)]
-    [TestCase("ui --read-only", 0, Category = "Long")]
-    [TestCase("viewer", 0, Category = "Long")]
+    [TestCase("ui --read-only", 0)]
+    [TestCase("viewer", 0)]
     [TestCase("deployer", 17)]
-    [TestCase("operator", 24, Category = "Long")]
-    [TestCase("admin", 41, Category = "Long")]
+    [TestCase("operator", 24)]
+    [TestCase("admin", 41)]
     public async Task An_action_is_offered_exactly_if_it_is_accepted(string credential, int offered)
     {
         if (Programs.Find("restic") is null || !Environment.IsPrivilegedProcess)

@@ -7,6 +7,7 @@ namespace Orchestrator.Tests.Integration.WebUi;
 
 /// <summary>A confirmation applies the plan that its dialog has shown. The tests share a daemon, and use distinct names.
 /// </summary>
+[Category("Long")]
 internal sealed class PreviewPageTests
 {
     private PageBrowser? _browser;

@@ -5,6 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Orchestrator.Tests.Integration.WebUi;
 
 /// <summary>The requests are scripted, because a proxy needs root.</summary>
+[Category("Long")]
 internal sealed class SearchPageTests
 {
     [Test]

@@ -5,6 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Orchestrator.Tests.Integration.WebUi;
 
 /// <summary>The web UI's terminal in a real browser. <see cref="PageBrowser"/> fails on any violation of the content security policy.</summary>
+[Category("Long")]
 internal sealed class TerminalTests
 {
     [Test]

@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Orchestrator.Tests.Integration.Operations.Generated;
 
 /// <summary>Plays generated scripts. They use only the CLI and outside clients, so any release can be tested.</summary>
-[Category("Lab"), Category("Quiet")]
+[Category("Lab"), Category("Long"), Category("Quiet")]
 [NonParallelizable]
 internal sealed class GeneratedOperationsTests
 {
@@ -16,7 +16,6 @@ internal sealed class GeneratedOperationsTests
     public Task A_short_script_keeps_the_properties() => PlayAsync([Script.Generate(seed: 0, count: 5)], replays: 0);
 
     [Test]
-    [Category("Long")]
     public Task Long_scripts_keep_the_properties()
     {
         var replays = int.Parse(Setting("REPLAYS") ?? "8", CultureInfo.InvariantCulture);
