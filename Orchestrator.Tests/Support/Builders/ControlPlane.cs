@@ -106,9 +106,9 @@ internal sealed class ControlPlane(int seed = 1)
         Apply(Change.Update(change(State.Node(new NodeId(name))!)));
 
     /// <summary>Gives the node a version that gets no new work.</summary>
-    public static Node Outdated(Node node) => node with { Description = node.Description with { DaemonVersion = "0.5.0" } };
+    public static Node Outdated(Node node) => node with { Description = node.Description with { DaemonVersion = "0.6.0" } };
 
-    public static Node Upgraded(Node node) => node with { Description = node.Description with { DaemonVersion = "0.6.0" } };
+    public static Node Upgraded(Node node) => node with { Description = node.Description with { DaemonVersion = "0.7.0" } };
 
     public void SetNodeState(string name, NodeState state) =>
         ChangeNode(name, node => node with { Status = node.Status with { State = state, Since = Now } });

@@ -32,7 +32,7 @@ internal sealed class FakeNode : ILocalNode
 
     public LocalEngine Engine { get; set; } = new()
     {
-        Hostname = "manager1", DaemonVersion = "0.7.0", Runtime = "docker", RuntimeVersion = "28.2.2", Cpus = 2,
+        Hostname = "manager1", DaemonVersion = "0.8.0", Runtime = "docker", RuntimeVersion = "28.2.2", Cpus = 2,
         Architecture = "x86_64", KernelVersion = "6.18", MemoryBytes = 4L << 30, Plugins = ["Volume/local", "Log/json-file"],
     };
 

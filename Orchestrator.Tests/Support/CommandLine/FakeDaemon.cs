@@ -35,7 +35,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
     public string Address => "unix://" + SocketPath;
 
     /// <summary>The header of every response.</summary>
-    public string Server { get; set; } = "swarmnet/0.7.0 (linux)";
+    public string Server { get; set; } = "swarmnet/0.8.0 (linux)";
 
     /// <summary>Lacks the requests for <see cref="Features"/>, unless that route is scripted.</summary>
     public ConcurrentQueue<SeenRequest> Seen { get; } = new();

@@ -137,14 +137,6 @@ public sealed class ClusterTlsListenerTests : IDisposable
         Assert.That(Finding, Does.StartWith("Ok"));
     }
 
-    [Test]
-    public async Task The_setting_waits_for_the_upgrade_of_all_managers()
-    {
-        Assert.That(_host.State.Format, Is.LessThan(Formats.DataDefaults));
-        Expect(503, await _host.PostAsync("/swarmnet/v1/access/update", """{"TlsPort":2376}"""));
-        Assert.That((await RunAsync("access update --tls-port 2376")).Error, Does.Contain("upgrade the managers first"));
-    }
-
     private static int PortOf(TcpListener listener) => ((System.Net.IPEndPoint)listener.LocalEndpoint).Port;
 
     private async Task ProposeAsync(Transaction transaction) =>

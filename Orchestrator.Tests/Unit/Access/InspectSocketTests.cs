@@ -164,22 +164,6 @@ public sealed class InspectSocketTests
         Assert.That(ProblemsOf(cluster.State, ProblemKind.Socket), Is.Empty);
     }
 
-    [TestCase(true, new[] { "new", "new" })]
-    [TestCase(false, new[] { "new", "old" })]
-    public void A_new_service_avoids_the_nodes_that_would_mount_the_full_socket(bool isNew, string[] nodes)
-    {
-        var plane = new ControlPlane();
-        plane.AddCluster();
-        plane.AddNode("new");
-        plane.AddNode("old", node => node with { Description = node.Description with { DaemonVersion = "0.6.0" } });
-        var id = plane.AddService("proxy", 2, spec => spec with
-        {
-            HasSafeDefaults = isNew, Template = spec.Template.MapContainers(container => container with { Mounts = [Bind("/var/run/docker.sock", isReadOnly: true)] }),
-        });
-        plane.Converge();
-        Assert.That(plane.Running(id).Select(task => task.NodeId?.Value), Is.EquivalentTo(nodes));
-    }
-
     private static Mount Bind(string source, bool isReadOnly) => new() { Type = MountType.Bind, Source = source, Target = "/mount", ReadOnly = isReadOnly };
 
     private IEnumerable<string> Redirect(Assignment task, bool isReadOnly, params string[] sources) => _sockets

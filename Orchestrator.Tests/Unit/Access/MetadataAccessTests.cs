@@ -55,28 +55,6 @@ public sealed class MetadataAccessTests
         Assert.That(before.After(plane.State).Routes.Services[id.Value].Tasks["t"].BlocksMetadata);
         Assert.That(ProblemsOf(plane.State, ProblemKind.Metadata), Is.Empty);
 
-        plane.ChangeNode("n1", node => node with { Description = node.Description with { DaemonVersion = "0.6.0" } });
-        Assert.That(ProblemsOf(plane.State, ProblemKind.Metadata).Single().Finding.Fix, Is.EqualTo("upgrade the node"));
-    }
-
-    [TestCase(true, 0)]
-    [TestCase(false, 1)]
-    public void A_denied_task_waits_for_a_node_that_filters(bool isDenied, int placed)
-    {
-        var plane = NetworkedPlane.Create();
-        plane.AddNetworkedNode("n1", 1);
-        plane.ChangeNode("n1", node => node with { Description = node.Description with { DaemonVersion = "0.6.0" } });
-        var id = plane.AddService("web", 1, spec => spec with
-        {
-            Endpoint = new() { Ports = [new() { Target = 80 }] },
-            Labels = spec.Labels.Add(IsolationOptions.CloudMetadata.Label, isDenied ? "deny" : "allow"),
-        });
-        plane.Settle();
-        Assert.That(plane.Wanted(id).Count(task => task.NodeId is not null), Is.EqualTo(placed));
-
-        plane.UpdateService(id, spec => spec with { Labels = spec.Labels.SetItem(IsolationOptions.CloudMetadata.Label, "allow") });
-        plane.Settle();
-        Assert.That(plane.Wanted(id).Single().NodeId?.Value, Is.EqualTo("n1"));
     }
 
     [Test]

@@ -148,20 +148,6 @@ internal sealed class PasswordRotationTests
     }
 
     [Test]
-    public async Task An_older_agent_keeps_using_the_earlier_password_and_creates_no_substitute()
-    {
-        _plane.ChangeNode("a", ControlPlane.Upgraded);
-        await BackUpAsync("a");
-        Rotate(9);
-        await BackUpAsync("a");
-        Assert.That(PasswordProblems.Of(_plane.State).Single().Finding.ToString(), Does.Contain("upgrade the node"));
-
-        _keys.Clear();
-        var result = await Client("a").RunAsync(Folder, new() { Operation = Prepare, RequiresRepository = true }, default);
-        Assert.That((result.IsRepositoryMissing, _keys.Count), Is.EqualTo((true, 0)));
-    }
-
-    [Test]
     public async Task A_listing_is_repeated_once_if_a_rotation_may_have_removed_a_key([Values] bool isRotating)
     {
         await BackUpAsync("a");
@@ -214,18 +200,15 @@ internal sealed class PasswordRotationTests
     private ResticResult Execute(string node, ResticStreamRequest request)
     {
         _sent.Add(request.Operation);
-        var isOlder = _plane.State.Node(new NodeId(node))!.Description.DaemonVersion == "0.6.0";
         if (!_keys.TryGetValue(node, out var keys))
         {
-            if (request.Operation != Prepare || (request.RequiresRepository && !isOlder))
-                return new() { Error = "there is no repository at /backups", IsRepositoryMissing = !isOlder };
+            if (request.Operation != Prepare || request.RequiresRepository)
+                return new() { Error = "there is no repository at /backups", IsRepositoryMissing = true };
             _keys[node] = [request.Access.Password];
             return new() { IsNewRepository = true };
         }
         if (!keys.Contains(request.Access.Password))
-            return new() { Error = "the password does not open the repository: check the password secret", IsWrongPassword = !isOlder };
-        if (request.Operation == AddKey && isOlder)
-            return new() { Error = "this version of swarmnet does not support the operation: upgrade the node" };
+            return new() { Error = "the password does not open the repository: check the password secret", IsWrongPassword = true };
         if (request.Operation == AddKey)
             keys.Add(request.Access.NewPassword);
         return new();

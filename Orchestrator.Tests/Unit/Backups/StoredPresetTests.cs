@@ -8,6 +8,7 @@ using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Support.Upgrades;
 using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
+using Orchestrator.Tests.Unit.Volumes;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -37,11 +38,11 @@ internal sealed class StoredPresetTests
     public async Task StopAsync() => await _cluster.DisposeAsync();
 
     [Test]
-    public async Task The_commands_of_the_previous_release_get_their_name([ValueSource(nameof(Released))] string name)
+    public async Task The_commands_of_version_0_6_get_their_name([ValueSource(nameof(Released))] string name)
     {
         var old = ReleasedDumps.Of(name);
         await SetAsync(200, old);
-        Assert.That(Policy.Settings.Preset, Is.Empty, "an older manager would drop the field");
+        await ForgetNameAsync();
         Assert.That(NewRun().Command, Is.EqualTo(DumpPreset.Find(name)!.Command));
 
         await UpgradeAsync();
@@ -57,7 +58,6 @@ internal sealed class StoredPresetTests
     [Test]
     public async Task A_corrected_preset_reaches_backups_and_restores()
     {
-        await UpgradeAsync();
         await SetAsync(200, Json("""{"Dump":"postgres"}"""));
         await _cluster.Host.ApplyAsync(Change.Update(
             Policy with { Settings = Policy.Settings with { Command = ["faulty"], RestoreCommand = ["faulty"] } }));
@@ -74,7 +74,6 @@ internal sealed class StoredPresetTests
     [Test]
     public async Task A_preset_stays_until_a_command_replaces_it()
     {
-        await UpgradeAsync();
         await SetAsync(200, ReleasedDumps.Of("postgres"));
         await _cluster.OkAsync("volume backup --keep-last 3 data");
         Assert.That(Policy.Settings.Preset, Is.EqualTo("postgres"));
@@ -96,7 +95,6 @@ internal sealed class StoredPresetTests
     [TestCase("""{"Consistency":"stop","Command":null,"RestoreCommand":null}""", "")]
     public async Task A_program_edits_the_policy_that_it_has_read(string edit, string preset)
     {
-        await UpgradeAsync();
         await SetAsync(200, ReleasedDumps.Of("postgres"));
         var policy = (await _cluster.Host.GetAsync(Path)).Json.AsObject();
         foreach (var (key, value) in Json(edit))
@@ -112,11 +110,12 @@ internal sealed class StoredPresetTests
         Assert.That((await SetAsync(400, Json(fields))).Message, Does.Contain(error));
 
     [Test]
-    public async Task A_revision_of_the_previous_release_has_the_same_preset()
+    public async Task A_revision_of_version_0_6_has_the_same_preset()
     {
         var old = ReleasedDumps.Of("postgres");
         var commands = $"command: {Escaped(old["Command"])}, restore-command: {Escaped(old["RestoreCommand"])}";
         await DeployAsync(commands);
+        await ForgetNameAsync();
         await UpgradeAsync();
         await _cluster.OkAsync("stack diff --resolve-image never -c - shop", Compose("dump: postgres"));
 
@@ -155,9 +154,16 @@ internal sealed class StoredPresetTests
         return Expect(status, await _cluster.Host.PostAsync(Path, fields.ToJsonString()));
     }
 
-    private async Task UpgradeAsync()
-    {
-        var migration = FormatMigration.To(Formats.Current, _cluster.State, new NetworkId("unused"), default);
-        Assert.That((await _cluster.Host.Proposer.ProposeAsync(migration, default)).Rejection, Is.Null);
-    }
+    /// <summary>Version 0.6 stored only the commands.</summary>
+    private async Task ForgetNameAsync() => await _cluster.Host.ApplyAsync(
+    [
+        Change.Update(Policy with { Settings = Policy.Settings with { Preset = "" } }),
+        .. _cluster.State.All(StoredKinds.StackRevisions).Values.Select(revision => Change.Update(revision with
+        {
+            BackupPolicies = [.. revision.BackupPolicies.Select(one => one with { Settings = one.Settings with { Preset = "" } })],
+        })),
+    ]);
+
+    private async Task UpgradeAsync() =>
+        await _cluster.Host.ApplyAsync([.. OlderState.MigrationFrom(OlderState.OfVersion06, _cluster.State, default).Changes]);
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.StoredData;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
 
@@ -63,21 +64,20 @@ internal sealed class VanishedRepositoryTests
     }
 
     [Test]
-    public void The_backups_of_the_previous_release_count_during_and_after_the_upgrade()
+    public void The_backups_of_version_0_6_count_after_the_upgrade()
     {
         _rig.SetPolicy("data");
         var run = _rig.BackUp("data");
         var store = new StateStore();
         store.Apply(1, new Transaction
         {
-            Format = Transaction.CurrentFormat - 1,
+            Format = OlderState.OfVersion06,
             Changes = [Change.Create(_rig.State.Cluster! with { Meta = new() }), Change.Create(run with { Meta = new() })],
         });
-        Assert.That(KnownRepositories.MustExist(store.Current, "/backups", run.NodeId));
-        Assert.That(KnownRepositories.Record(store.Current, KnownRepositories.All(store.Current).Single(), true, Now), Is.Empty);
 
         store.Apply(2, FormatMigration.To(Transaction.CurrentFormat, store.Current, new NetworkId("n"), Now));
         Assert.That(store.Current.All(StoredKinds.Repositories).Values.Single().NodeId, Is.EqualTo(run.NodeId));
+        Assert.That(KnownRepositories.MustExist(store.Current, "/backups", run.NodeId));
     }
 
     private void Remember(string location, string node, bool isShared)

@@ -26,45 +26,45 @@ internal sealed class WriteGateTests
 
     [Test]
     public async Task A_change_is_refused_before_it_is_sent(
-        [Values("swarmnet/0.5.0 (linux)", "swarmnet/0.6.0 (linux)", "nginx")] string server,
+        [Values("swarmnet/0.6.0 (linux)", "swarmnet/0.7.0 (linux)", "nginx")] string server,
         [Values("service rm a b", "node update --label-add a=b n1", "node promote n2", "namespace create blue", "network rm a", "service create -d --no-resolve-image nginx")] string line)
     {
         _daemon.On("GET /nodes/n2", Node.Replace("manager", "worker")).On("GET /networks/a", """{"Id":"a","Name":"a"}""")
             .On("GET /swarmnet/v1/images", "[]");
-        var outcome = await RunAsync(server, 18, line);
+        var outcome = await RunAsync(server, 19, line);
         Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Unreachable), outcome.Error);
-        Assert.That(outcome.Error, Does.Contain("upgrade the managers first").And.Contain("(a) Upgrade host by host to 0.6"));
+        Assert.That(outcome.Error, Does.Contain("upgrade the managers first").And.Contain("(a) Upgrade host by host to 0.7"));
         Assert.That(Writes, Is.Empty);
         Assert.That(Requests.Count(request => request == FakeDaemon.Features), Is.AtMost(2), "a low format is confirmed once");
     }
 
-    [TestCase("0.6.0"), TestCase("0.7.0")]
+    [TestCase("0.7.0"), TestCase("0.8.0")]
     public async Task A_manager_that_has_not_applied_its_log_yet_is_not_taken_for_an_old_one(string version)
     {
         _daemon.OnRequest = request =>
         {
             if (request.Path == "/nodes")
-                _daemon.Set(FakeDaemon.Features, """{"ClusterFormat":19}""");
+                _daemon.Set(FakeDaemon.Features, """{"ClusterFormat":20}""");
         };
         var outcome = await RunAsync($"swarmnet/{version} (linux)", 4, "service rm a");
         Assert.That(Writes, Is.EqualTo(["DELETE /services/a"]), outcome.Error);
     }
 
-    [TestCase("swarmnet/0.6.0 (linux)")]
     [TestCase("swarmnet/0.7.0 (linux)")]
+    [TestCase("swarmnet/0.8.0 (linux)")]
     [TestCase("nginx")]
     public async Task An_upgraded_cluster_is_checked_once(string server)
     {
-        Assert.That((await RunAsync(server, 19, "service rm a b")).ExitCode, Is.Zero);
+        Assert.That((await RunAsync(server, 20, "service rm a b")).ExitCode, Is.Zero);
         Assert.That(Requests, Is.EqualTo([FakeDaemon.Features, "DELETE /services/a", "DELETE /services/b"]));
     }
 
-    [TestCase("0.7.0", "node update --label-add a=b n1")]
-    [TestCase("0.6.0", "node ls -q")]
-    [TestCase("0.5.0", "service ls -q")]
+    [TestCase("0.8.0", "node update --label-add a=b n1")]
+    [TestCase("0.7.0", "node ls -q")]
+    [TestCase("0.6.0", "service ls -q")]
     public async Task Reading_and_a_daemon_of_this_release_need_no_check(string version, string line)
     {
-        var outcome = await RunAsync($"swarmnet/{version} (linux)", 18, line);
+        var outcome = await RunAsync($"swarmnet/{version} (linux)", 19, line);
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
         Assert.That(Requests, Has.None.EqualTo(FakeDaemon.Features));
     }
@@ -78,7 +78,7 @@ internal sealed class WriteGateTests
     [TestCase("rebalance --dry-run", "POST /swarmnet/v1/rebalance")]
     public async Task A_rescue_or_a_dry_run_reaches_an_outdated_daemon(string line, string request)
     {
-        var outcome = await RunAsync("swarmnet/0.5.0 (linux)", 18, line);
+        var outcome = await RunAsync("swarmnet/0.6.0 (linux)", 19, line);
         Assert.That(Writes, Has.Member(request), outcome.Error);
     }
 
@@ -87,7 +87,7 @@ internal sealed class WriteGateTests
     [TestCase("rebalance --dry-run=false")]
     public async Task A_command_that_only_resembles_those_is_refused(string line)
     {
-        Assert.That((await RunAsync("swarmnet/0.5.0 (linux)", 18, line)).Error, Does.Contain("runs swarmnet 0.5.0"));
+        Assert.That((await RunAsync("swarmnet/0.6.0 (linux)", 19, line)).Error, Does.Contain("runs swarmnet 0.6.0"));
         Assert.That(Writes, Is.Empty);
     }
 
@@ -105,7 +105,7 @@ internal sealed class WriteGateTests
     [Test]
     public async Task A_host_outside_a_cluster_has_no_format_to_check()
     {
-        await RunAsync("swarmnet/0.6.0 (linux)", 0, "init");
+        await RunAsync("swarmnet/0.7.0 (linux)", 0, "init");
         Assert.That(Writes, Is.EqualTo(["POST /swarm/init"]));
     }
 
@@ -113,7 +113,7 @@ internal sealed class WriteGateTests
     public async Task A_manager_that_was_starting_is_checked_again()
     {
         _daemon.On(FakeDaemon.Features, "{}");
-        var outcome = await RunAsync("swarmnet/0.6.0 (linux)", 18, "service rm a b");
+        var outcome = await RunAsync("swarmnet/0.7.0 (linux)", 19, "service rm a b");
         Assert.That(outcome.Error, Does.Contain("upgrade the managers first"));
         Assert.That(Writes, Has.None.EqualTo("DELETE /services/b"));
     }
@@ -127,7 +127,7 @@ internal sealed class WriteGateTests
     }
 
     [TestCase("0.2.0", ExitCode.Unreachable, "upgrade the managers first")]
-    [TestCase("0.6.0", ExitCode.NotFound, "page not found")]
+    [TestCase("0.7.0", ExitCode.NotFound, "page not found")]
     public async Task An_unknown_route_needs_an_upgrade_only_on_an_outdated_daemon(string version, int exitCode, string text)
     {
         var outcome = await RunAsync($"swarmnet/{version} (linux)", 0, "queue ls");

@@ -68,17 +68,6 @@ public sealed class LargeDeploymentTests
         Assert.That(Revisions, Is.Empty);
     }
 
-    /// <summary>The client of the previous release sends its changes one by one after this error code.</summary>
-    [Test]
-    public async Task Before_all_managers_are_upgraded_the_refusal_names_the_upgrade()
-    {
-        var before = _host.State;
-        var response = await DeployAsync(Config);
-        Assert.That(response.Status, Is.EqualTo(413));
-        Assert.That(response.Message, Does.Contain("the limit is 8 MiB").And.Contain("Upgrade the managers first"));
-        Assert.That(_host.State, Is.SameAs(before));
-    }
-
     private static JsonObject Config(int number) => Request("create config", $"shop_c{number}", new()
     {
         ["Data"] = Convert.ToBase64String(new byte[1_000_000]),

@@ -11,11 +11,10 @@ internal sealed class ProjectRig(DeploymentRig rig) : IAsyncDisposable
 
     public Dictionary<string, string> Files { get; } = [];
 
-    public static async Task<ProjectRig> StartAsync(bool hasCurrentFormat = true)
+    public static async Task<ProjectRig> StartAsync()
     {
         var project = new ProjectRig(await DeploymentRig.StartAsync());
-        if (hasCurrentFormat)
-            await project.UpgradeAsync();
+        await project.Rig.Host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
         project.Rig.Customize = context => context with
         {
             Folder = "/shop",
@@ -24,9 +23,6 @@ internal sealed class ProjectRig(DeploymentRig rig) : IAsyncDisposable
         };
         return project;
     }
-
-    public async Task UpgradeAsync() =>
-        await rig.Host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
 
     public Task<CliOutcome> TryDeployAsync(string compose, string variables = "", string arguments = "shop")
     {

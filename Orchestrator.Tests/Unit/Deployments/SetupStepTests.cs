@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Tests.Unit.Deployments;
 
@@ -112,15 +111,6 @@ public sealed class SetupStepTests
         var runs = _rig.Runs;
         _rig.Run();
         Assert.That(_rig.Runs, Is.Not.EqualTo(runs));
-    }
-
-    [Test]
-    public async Task No_service_is_marked_while_a_manager_of_the_previous_release_remains()
-    {
-        await using var mixed = await ApiHost.StartManagerAsync();
-        Assert.That(mixed.State.AllowsNewFields(), Is.False);
-        await mixed.PostAsync("/services/create?mayFinish=true", """{"Name":"seed","TaskTemplate":{"ContainerSpec":{"Image":"app"}}}""");
-        Assert.That(mixed.State.ServiceNamed("seed")!.Spec.MayFinish, Is.False);
     }
 
     [Test]

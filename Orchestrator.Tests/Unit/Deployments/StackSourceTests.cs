@@ -110,17 +110,6 @@ public sealed class StackSourceTests
         Assert.That((outcome.Out, outcome.Error.Contains("too large")), Is.EqualTo(("# Deployed from: compose.yaml\n", true)));
     }
 
-    [Test]
-    public async Task An_older_format_stores_no_source_until_the_next_deployment_after_the_upgrade()
-    {
-        await using var old = await ProjectRig.StartAsync(hasCurrentFormat: false);
-        await old.DeployAsync(Compose("web:"));
-        Assert.That((await old.Rig.RunAsync("stack config shop")).Error, Does.Contain("has no stored files"));
-        await old.UpgradeAsync();
-        await old.DeployAsync(Compose("web:"));
-        Assert.That(await old.Rig.OkAsync("stack config shop"), Does.Contain("  web:"));
-    }
-
     [TestCase("command: 'serve LONG --port VALUE LONG'")]
     [TestCase("volumes: ['/srv/LONG/VALUE/LONG:/data', '/srv/b/VALUE:/LONG']")]
     public async Task A_diff_shows_the_part_of_a_long_value_that_differs(string setting)

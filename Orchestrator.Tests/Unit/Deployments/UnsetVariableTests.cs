@@ -1,4 +1,5 @@
 using Orchestrator.Client.CommandLine;
+using Orchestrator.Control.Store;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 
 namespace Orchestrator.Tests.Unit.Deployments;
@@ -92,10 +93,13 @@ public sealed class UnsetVariableTests
 
     private static async Task RefusesAsync(string file, bool hasRecord)
     {
-        await using var project = await ProjectRig.StartAsync(hasRecord);
+        await using var project = await ProjectRig.StartAsync();
         const string Derived = "URL=u:${PW}@db";
         (project.Files["app.env"], project.Files["bare.env"]) = (Derived, "PW");
         await project.DeployAsync(file, $"PW=hunter2\n{Derived}");
+        if (!hasRecord) // as version 0.6 stored it
+            await project.Rig.Host.ApplyAsync(
+                [.. project.Rig.Host.State.All(StoredKinds.StackRevisions).Values.Select(old => Change.Update(old with { Source = null }))]);
         var before = project.Rig.Host.State;
         var outcome = await project.TryDeployAsync(file, Derived);
         Assert.That(outcome.Error, Does.Contain("PW is not set, which would empty").And.Not.Contain("hunter2"));

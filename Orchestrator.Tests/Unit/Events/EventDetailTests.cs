@@ -94,7 +94,7 @@ public sealed class EventDetailTests
     }
 
     [Test]
-    public void Until_all_managers_are_upgraded_the_events_and_tasks_are_those_of_the_previous_release()
+    public void Entries_of_version_0_6_replay_with_the_events_of_that_version()
     {
         Start(Formats.DataDefaults - 1);
         Describe(node => node with { Images = ["app:2"] });

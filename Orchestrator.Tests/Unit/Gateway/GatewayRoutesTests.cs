@@ -147,9 +147,9 @@ public sealed class GatewayRoutesTests
     public void An_older_agent_receives_no_key_and_no_password()
     {
         PutCertificate("web.test", "secret key");
-        var set = (NetworkUpdate)OutdatedAgents.Adapt(Next()!, OutdatedAgentTests.Hello("0.2.0"))!;
-        Assert.That(set.Services, Is.Not.Empty);
-        Assert.That(Encoding.Latin1.GetString(RecordSerializer.Serialize(set)), Does.Not.Contain("secret"));
+        var update = Next()!;
+        Assert.That(Encoding.Latin1.GetString(RecordSerializer.Serialize(update)), Does.Contain("secret"));
+        Assert.That(OutdatedAgents.Adapt(update, OutdatedAgentTests.Hello("0.2.0")), Is.Null);
     }
 
     [Test]

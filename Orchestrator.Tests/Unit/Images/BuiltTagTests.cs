@@ -4,12 +4,12 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.StoredData;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Tests.Unit.Deployments;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Images;
 
@@ -81,7 +81,7 @@ public sealed class BuiltTagTests
     [TestCase("shared older build:1 staging:2 upgrade deploy:1 push:3 deploy:3")]
     [TestCase("shared build:1 build:2 rollback upgrade deploy:1 remove deploy:2")]
     [TestCase("shared build:1 baseline upgrade deploy:1 registry:2 deploy:2")]
-    [TestCase("build:1 staging:2 deploy:1 upgrade remove deploy:1", Description = "before all managers are upgraded")]
+    [TestCase("build:1 staging:2 deploy:1 upgrade remove deploy:1")]
     [TestCase("staging:1 deploy:1 upgrade staging:2 deploy:2", Description = "a stack that never builds follows the tag")]
     [Category("Slow")]
     public Task The_builds_in_older_revisions_become_records(string story) => RunAsync(story);
@@ -122,7 +122,6 @@ public sealed class BuiltTagTests
     [Test]
     public async Task A_service_with_host_access_gets_only_a_trusted_build_of_its_stack([Values] bool isTrusted)
     {
-        await RunAsync("upgrade");
         _rig.User = isTrusted ? null : await _rig.Host.CreateUserAsync("ann", "deployer:blue");
         await RunAsync("build:1 remove");
         await _rig.Host.ApplyAsync([.. State.Revisions.Values.Select(Change.Delete)]); // as the leader does
@@ -205,8 +204,6 @@ public sealed class BuiltTagTests
     /// <param name="story">steps, each with the version that it publishes or that it must deploy</param>
     private async Task RunAsync(string story)
     {
-        if (!story.Contains("upgrade", StringComparison.Ordinal) && !State.AllowsNewFields())
-            await UpgradeAsync();
         foreach (var step in story.Split(' '))
         {
             var version = (byte)(step[^1] - '0');
@@ -261,8 +258,13 @@ public sealed class BuiltTagTests
         }
     }
 
-    private async Task UpgradeAsync() => await _rig.Host.Proposer.ProposeAsync(
-        FormatMigration.To(Transaction.CurrentFormat, _rig.Host.State, new("ingress"), default), default);
+    /// <summary>Replaces the build records, which version 0.6 lacked, with those that the migration derives.</summary>
+    private async Task UpgradeAsync()
+    {
+        await _rig.Host.ApplyAsync([.. _rig.Host.State.All(StoredKinds.Builds).Values.Select(Change.Delete)]);
+        var migration = OlderState.MigrationFrom(OlderState.OfVersion06, _rig.Host.State, default);
+        await _rig.Host.ApplyAsync([.. migration.Changes]);
+    }
 
     private byte DeployedVersion(string service = "shop_web") =>
         _versionsByDigest[DeployedImages.DigestOf(State.ServiceNamed(service)!.Spec.Template.Container.Image)];

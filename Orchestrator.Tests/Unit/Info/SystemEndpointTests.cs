@@ -34,7 +34,7 @@ public sealed class SystemEndpointTests
         Assert.That(response.Headers.GetValues("Ostype"), Is.EqualTo(new[] { "linux" }));
         Assert.That(response.Headers.GetValues("Docker-Experimental"), Is.EqualTo(new[] { "false" }));
         Assert.That(response.Headers.GetValues("Swarm"), Is.EqualTo(new[] { "inactive" }));
-        Assert.That(response.Headers.GetValues("Server").First(), Is.EqualTo("swarmnet/0.7.0"));
+        Assert.That(response.Headers.GetValues("Server").First(), Is.EqualTo("swarmnet/0.8.0"));
     }
 
     [Test]

@@ -178,7 +178,7 @@ internal sealed class MachinePlannerTests
     private static NodeDto Node(string name, string role, bool ready = true) => new SimulatedMachine(name) { Role = role, IsReady = ready }.Node;
 
     private static InfoDto Member(string id) =>
-        new() { ServerVersion = "0.7.0", Swarm = new() { LocalNodeState = "active", NodeId = id } };
+        new() { ServerVersion = "0.8.0", Swarm = new() { LocalNodeState = "active", NodeId = id } };
 
     private static string Refusal(Action plan)
     {

@@ -22,7 +22,7 @@ internal sealed class SimulatedMachine(string name)
 
     public string Digest { get; set; } = "";
 
-    public string Version { get; set; } = "0.6.0";
+    public string Version { get; set; } = "0.7.0";
 
     public string? Role { get; set; }
 
@@ -100,7 +100,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 
     public ConcurrentQueue<string> SshArguments { get; } = new();
 
-    public string StagedVersion { get; set; } = "0.7.0";
+    public string StagedVersion { get; set; } = "0.8.0";
 
     public int ClusterFormat { get; set; } = 19;
 

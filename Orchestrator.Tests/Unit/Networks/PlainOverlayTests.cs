@@ -6,6 +6,7 @@ using Orchestrator.Executable.Recovery;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Tests.Unit.Rules;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
@@ -60,7 +61,6 @@ public sealed class PlainOverlayTests
     public void An_upgraded_cluster_accepts_joins_only_if_it_had_plain_traffic(string nodes, bool hadTraffic)
     {
         Start(nodes);
-        Assert.That(PlainOverlay.RefusalOf(BeforeUpgrade(), RequestOf("plain", "joining")) is null, Is.EqualTo(hadTraffic));
         Upgrade();
         plane.ChangeNode("h1", node => With(node, "plain"));
         Assert.That(Join("plain") is null, Is.EqualTo(hadTraffic));
@@ -101,16 +101,6 @@ public sealed class PlainOverlayTests
         Assert.That((Join("plain") is null, Problem() is not null), Is.EqualTo((hadTraffic, hadTraffic)));
     }
 
-    [TestCase(0, true)]
-    [TestCase(1, null)]
-    public void The_setting_is_stored_only_once_all_managers_know_it(int formatsBehind, bool? stored)
-    {
-        var state = StateStore.After(StateSnapshot.Empty, new Transaction { Format = Transaction.CurrentFormat - formatsBehind }, out _)!;
-        var node = new Node { Id = new NodeId("a") };
-        var connected = NodeChanges.Connected(node, With(node, "allow").Description, "192.0.2.1", plane.Now, state)!;
-        Assert.That(connected.Description.Networking!.AllowsPlainOverlay, Is.EqualTo(stored));
-    }
-
     [Test]
     public void The_Debian_package_brings_the_WireGuard_tools() => Assert.That(
         File.ReadLines(Path.Combine(SourceTree.RootDirectory, "scripts/packaging/debian/control")),
@@ -128,7 +118,7 @@ public sealed class PlainOverlayTests
 
     private StateSnapshot BeforeUpgrade() => StateStore.After(StateSnapshot.Empty, new Transaction
     {
-        Format = Transaction.CurrentFormat - 1,
+        Format = OlderState.OfVersion06,
         Changes = [Change.Create(plane.State.Cluster! with { Meta = new() }), .. plane.State.Nodes.Values.Select(node => Change.Create(node with { Meta = new() }))],
     }, out _)!;
 

@@ -43,14 +43,4 @@ public sealed class ErrorRateProblemTests
         var outage = Problem.Of(isRoute ? ProblemKind.Route : ProblemKind.Service, _plane.State.Service(_web)!, new(Severity.Error, "", ""));
         Assert.That(ProblemCauses.Link(_plane.State, [outage, Problems.Single()]).Last().CauseId, Is.EqualTo(outage.Id));
     }
-
-    [TestCase(0, 2)]
-    [TestCase(1, 0)]
-    public void The_report_is_stored_only_once_all_managers_know_it(int formatsBehind, int stored)
-    {
-        var state = StateStore.After(StateSnapshot.Empty, new Transaction { Format = Transaction.CurrentFormat - formatsBehind }, out _)!;
-        var reported = _plane.State.Node(new NodeId("n2"))!.Description;
-        var connected = NodeChanges.Connected(new Node { Id = new NodeId("n2") }, reported, "192.0.2.1", _plane.Now, state)!;
-        Assert.That(connected.Description.Networking!.ErringServices, Has.Length.EqualTo(stored));
-    }
 }

@@ -1,5 +1,6 @@
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Orchestrator.Core.Guesses;
+using Orchestrator.Core.Model;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Support.Harness;
 
@@ -11,12 +12,16 @@ public sealed class GuessTests
 {
     [TestCase(nameof(DatabaseImages)), TestCase(nameof(ImageDefaults))]
     public void Only_the_API_uses_the_table_of_images(string type) =>
-        Assert.That(UsersOf(type).Where(file => !file.IsIn("Core/Guesses", "Core/StoredData/UnstoredDefaults.cs", "Manager/Api")).Select(file => file.Path), Is.Empty);
+        Assert.That(UsersOf(type).Where(file => !file.IsIn("Core/Guesses", "Manager/Api")).Select(file => file.Path), Is.Empty);
 
     [Test]
     public void The_defaults_of_version_0_5_apply_only_where_it_has_stored_none() => Assert.That(
         UsersOf(nameof(UnstoredDefaults)).Select(file => Path.GetFileName(file.Path)),
         Is.EquivalentTo(["RevisionDefaults.cs", "SavedAssignments.cs"]));
+
+    [TestCase(nameof(DataDirectory)), TestCase(nameof(ServerCommands)), TestCase("DumpCommands"), TestCase(nameof(DatabaseServers))]
+    public void The_rules_for_stored_data_use_no_guess_that_may_change(string type) =>
+        Assert.That(UsersOf(type).Where(file => file.IsIn("Core/StoredData")).Select(file => file.Path), Is.Empty);
 
     [Test]
     public void The_manual_prints_the_table_and_the_table_gains_no_names()

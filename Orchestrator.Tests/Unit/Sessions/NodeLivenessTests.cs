@@ -65,13 +65,11 @@ public sealed class NodeLivenessTests
         Assert.That(Judge(log, 116).Lost, Is.EqualTo(lost));
     }
 
-    [TestCase("0.1.0", 0, 0)]
-    [TestCase("0.2.0", 7, 1)]
-    [TestCase("0.6.0", 0x6FFF1E45, 1)]
-    public void Only_a_node_that_can_fence_counts_as_fenced(string version, int capabilities, int fenced)
+    [TestCase("0.1.0", 0), TestCase("0.6.0", 0), TestCase("0.7.0", 1)]
+    public void Only_a_node_that_can_fence_counts_as_fenced(string version, int fenced)
     {
         AddTask("db", exclusive: true, grace: 1);
-        plane.ChangeNode("one", node => node with { Description = node.Description with { DaemonVersion = version, Capabilities = (AgentCapabilities)capabilities } });
+        plane.ChangeNode("one", node => node with { Description = node.Description with { DaemonVersion = version } });
         plane.SetNodeState("one", NodeState.Down);
         Assert.That(Judge(1000).Fenced, Has.Length.EqualTo(fenced));
     }

@@ -31,6 +31,6 @@ public sealed class StatusConfirmationTests
         }
 
         async Task<bool> IsConfirmedAsync() =>
-            (await manager.Dispatcher.Confirmations.ReadAsync([], ct)).ConfirmedUntil!.ContainsKey(node.NodeId.Value);
+            (await manager.Dispatcher.Confirmations.ReadAsync([], ct)).ConfirmedUntil.ContainsKey(node.NodeId.Value);
     }
 }

@@ -57,18 +57,6 @@ public sealed class StatusDecisionTests
     }
 
     [Test]
-    public void Details_that_the_previous_release_cannot_store_wait_for_the_upgrade([Values] bool isUpgraded)
-    {
-        plane.Propose(new Transaction { Format = Transaction.CurrentFormat - (isUpgraded ? 0 : 1) });
-        var known = TaskError.Of(TaskErrorKind.NotReady);
-        var details = known with { IsInStartGrace = true, DeletedVolume = "data" };
-        var report = Report(TaskState.Running, "up");
-        report = report with { Update = report.Update with { Status = report.Update.Status.WithError("waits", details) } };
-        plane.Apply(Decide(report).Single());
-        Assert.That(plane.State.Task(Id)!.Status.Details, Is.EqualTo(isUpgraded ? details : known));
-    }
-
-    [Test]
     public void A_notice_is_kept()
     {
         var report = Report(TaskState.Running, "up");

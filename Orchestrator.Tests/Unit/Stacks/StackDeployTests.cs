@@ -133,15 +133,6 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task Managers_of_the_previous_release_must_be_upgraded_first()
-    {
-        await using var daemon = await FakeDaemon.StartAsync();
-        var outcome = await new StackFolder(daemon, "services: { web: { image: x } }").RunAsync(Deploy);
-        Assert.That(outcome.ExitCode, Is.EqualTo(5));
-        Assert.That(outcome.Error, Does.Contain("upgrade the managers first").And.Contain("swarmnet machine upgrade"));
-    }
-
-    [Test]
     public async Task Deploy_reads_stdin_and_reports_a_missing_Compose_file()
     {
         await using var daemon = await FakeDaemon.StartAsync();

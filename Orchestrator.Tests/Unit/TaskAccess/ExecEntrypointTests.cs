@@ -32,15 +32,6 @@ public sealed class ExecEntrypointTests
         Assert.That(ExecEntrypoint.AddTo(Request("$(PORT)"), expanding).Command, Is.EqualTo(["init", "$(PORT)"]));
     }
 
-    [Test]
-    public void A_node_of_the_previous_release_is_refused()
-    {
-        var node = new Node { Id = new("a"), Description = new() { Hostname = "host1", DaemonVersion = "0.6.0" } };
-        Assert.That(
-            () => ExecEntrypoint.RequireSupport(ExecEntrypoint.AddTo(Request("seed"), Service(null, null)), node),
-            Throws.Exception.Message.Contains("node host1 runs swarmnet 0.6.0"));
-    }
-
     private static ImmutableArray<string> Words(string? word) => word is null ? [] : [word];
 
     private static ExecStreamRequest Request(string? word) => new() { TaskId = default, Command = Words(word) };

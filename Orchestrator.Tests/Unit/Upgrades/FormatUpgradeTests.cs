@@ -10,26 +10,26 @@ public sealed class FormatUpgradeTests
 {
     /// <param name="others">the log format of each other manager; 0: no inbound connection; prefix -: this manager's
     /// messages do not reach it</param>
-    [TestCase(19, "", 4, 19, Description = "a manager alone")]
-    [TestCase(19, "19 19", 4, 19)]
-    [TestCase(19, "19 4", 4, null)]
-    [TestCase(19, "19 18", 9, null, Description = "no migration stops halfway")]
-    [TestCase(19, "19 0", 4, null)]
-    [TestCase(19, "19 -19", 4, null)]
-    [TestCase(19, "19 19", 19, null)]
-    [TestCase(19, "20 20", 19, null, Description = "the leader itself is the older one")]
-    [TestCase(21, "20 23", 4, 20, Description = "as far as all know")]
-    [TestCase(21, "20 23", 20, null)]
+    [TestCase(20, "", 4, 20, Description = "a manager alone")]
+    [TestCase(20, "20 20", 4, 20)]
+    [TestCase(20, "20 4", 4, null)]
+    [TestCase(20, "20 19", 9, null, Description = "no migration stops halfway")]
+    [TestCase(20, "20 0", 4, null)]
+    [TestCase(20, "20 -20", 4, null)]
+    [TestCase(20, "20 20", 20, null)]
+    [TestCase(20, "21 21", 20, null, Description = "the leader itself is the older one")]
+    [TestCase(22, "21 24", 4, 21, Description = "as far as all know")]
+    [TestCase(22, "21 24", 21, null)]
     public void The_cluster_format_is_the_newest_common_format(int own, string others, int format, int? expected) =>
         Assert.That(FormatUpgrade.Next(Status(own, others), State(format, "n1")), Is.EqualTo(expected));
 
     [Test]
     public void A_cluster_that_is_still_being_created_keeps_its_format() =>
-        Assert.That(FormatUpgrade.Next(Status(19, ""), State(4, "a former manager")), Is.Null);
+        Assert.That(FormatUpgrade.Next(Status(20, ""), State(4, "a former manager")), Is.Null);
 
     [Test]
     public void A_member_without_a_peer_status_blocks_a_format_change() =>
-        Assert.That(FormatUpgrade.Next(Status(19, "19") with { Peers = [] }, State(4, "n1")), Is.Null);
+        Assert.That(FormatUpgrade.Next(Status(20, "20") with { Peers = [] }, State(4, "n1")), Is.Null);
 
     private static MemberStatus Status(int own, string others)
     {

@@ -20,8 +20,8 @@ internal sealed class MigrationBarrierTests
         var task = manager.AddTask(manager.AddService(), reporting.NodeId, TaskState.Starting);
         await using var first = await ScriptedAgent.OpenAsync(manager, reporting, ct);
         await using var second = await ScriptedAgent.OpenAsync(manager, leasing, ct);
-        await first.SayAsync(OutdatedAgentTests.Hello("0.7.0"), ct);
-        await second.SayAsync(OutdatedAgentTests.Hello("0.7.0"), ct);
+        await first.SayAsync(OutdatedAgentTests.Hello("0.8.0"), ct);
+        await second.SayAsync(OutdatedAgentTests.Hello("0.8.0"), ct);
 
         await first.ReportAsync(1, ct, new TaskStatusUpdate { TaskId = task.Id, Status = new() { State = TaskState.Running } });
         await first.ReportAsync(2, ct);
@@ -40,10 +40,10 @@ internal sealed class MigrationBarrierTests
         await manager.UntilAsync(state => state.Task(task.Id)!.Status.State == TaskState.Running, ct);
     }
 
-    [TestCase("19 9 0", "upgrade the managers first: manager host2 (node host2) runs an older version of swarmnet")]
-    [TestCase("19 18 9", "upgrade the managers first: managers host2 (node host2), host3 (node host3) run an older version")]
-    [TestCase("19 19 0", "the state is migrated once all managers are upgraded, but manager host3 (node host3) cannot be reached")]
-    [TestCase("19 19 19", null)]
+    [TestCase("20 9 0", "upgrade the managers first: manager host2 (node host2) runs an older version of swarmnet")]
+    [TestCase("20 19 9", "upgrade the managers first: managers host2 (node host2), host3 (node host3) run an older version")]
+    [TestCase("20 20 0", "the state is migrated once all managers are upgraded, but manager host3 (node host3) cannot be reached")]
+    [TestCase("20 20 20", null)]
     public void The_managers_that_hold_the_migration_back_are_named(string formats, string? expected)
     {
         var members = Members(formats);
@@ -71,7 +71,7 @@ internal sealed class MigrationBarrierTests
         await host.ApplyAsync(Change.Create(ControlPlane.Outdated(ApiHost.SampleNode("host2", "host2"))));
         var old = SerializedState.Of(host.State) with { Format = OldFormat };
         host.Store.ReadSnapshot(host.State.Index, Core.Serialization.RecordSerializer.Serialize(old))();
-        host.Group.Status = FakeGroup.Of("host1", Members("19 19 0"));
+        host.Group.Status = FakeGroup.Of("host1", Members("20 20 0"));
 
         using var list = await host.Client.GetAsync(new Uri("/services", UriKind.Relative), ct);
         using var backup = await PostAsync(host, "/swarmnet/v1/backup", """{"Passphrase":"correct horse battery"}""", ct);

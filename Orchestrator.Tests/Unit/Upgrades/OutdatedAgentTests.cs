@@ -1,5 +1,4 @@
 using Orchestrator.Core.Upgrades;
-using Orchestrator.Manager.Leader.Traffic;
 using Orchestrator.Manager.Upgrades;
 using Orchestrator.Tests.Support.Sessions;
 
@@ -7,13 +6,13 @@ namespace Orchestrator.Tests.Unit.Upgrades;
 
 internal sealed class OutdatedAgentTests
 {
-    [TestCase("0.1.0", true), TestCase("0.5.0", true), TestCase("0.5.9-rc.1", true), TestCase("0.5.0+abc", true)]
-    [TestCase("0.6.0", false), TestCase("0.7.0", false), TestCase("0.10.0", false), TestCase("1.0.0", false)]
+    [TestCase("0.1.0", true), TestCase("0.6.0", true), TestCase("0.6.9-rc.1", true), TestCase("0.6.0+abc", true)]
+    [TestCase("0.7.0", false), TestCase("0.8.0", false), TestCase("0.10.0", false), TestCase("1.0.0", false)]
     [TestCase("", false, Description = "the node has not connected yet")]
     public void Only_releases_before_the_previous_one_are_outdated(string version, bool isOutdated) =>
         Assert.That(UpgradeGate.IsOutdated(version), Is.EqualTo(isOutdated));
 
-    [TestCase("0.2.0", TaskState.Shutdown, false), TestCase("0.6.0", TaskState.Running, true)]
+    [TestCase("0.2.0", TaskState.Shutdown, false), TestCase("0.6.0", TaskState.Shutdown, false), TestCase("0.7.0", TaskState.Running, true)]
     [CancelAfter(120_000)]
     public async Task An_outdated_agent_keeps_its_session_and_running_tasks_and_starts_no_other(
         string version, TaskState ofNewTask, bool isAvailable, CancellationToken ct)
@@ -32,30 +31,18 @@ internal sealed class OutdatedAgentTests
         Assert.That((stored.IsReady, stored.IsAvailable), Is.EqualTo((true, isAvailable)));
     }
 
-    [TestCase("0.2.0", false), TestCase("0.3.0", true), TestCase("0.6.0", true)]
+    [TestCase("0.2.0", false), TestCase("0.3.0", true), TestCase("0.7.0", true)]
     public void An_agent_gets_only_the_message_types_that_it_can_parse(string version, bool isSent)
     {
-        foreach (var message in new ManagerMessage[] { new TaskTokenSet(), new PluginSet() })
+        foreach (var message in new ManagerMessage[] { new TaskTokenSet(), new PluginSet(), new SecretOrConfigSet(), new NetworkUpdate() })
             Assert.That(OutdatedAgents.Adapt(message, Hello(version)), isSent ? Is.SameAs(message) : Is.Null);
     }
 
-    [TestCase("0.2.0", 1), TestCase("0.3.0", 2)]
-    public void An_agent_without_secret_drivers_gets_no_empty_secret(string version, int files)
+    [Test]
+    public void Every_agent_gets_the_messages_that_keep_its_session_and_its_lease([Values("0.1.0", "0.2.0", "0.6.0")] string version)
     {
-        var set = new SecretOrConfigSet { Put = [new() { Id = new FileId("a") }, new() { Id = new FileId("b"), Driver = "vault" }] };
-        var sent = (SecretOrConfigSet)OutdatedAgents.Adapt(set, Hello(version))!;
-        Assert.That(sent.Put, Is.EqualTo(set.Put.Take(files)));
-    }
-
-    [TestCase("0.2.0", 7, false), TestCase("0.3.0", 65536 + 7, true), TestCase("0.6.0", 0x6FFF1E45, true)]
-    public void Only_a_node_with_a_proxy_is_expected_to_report_requests(string version, int capabilities, bool hasProxy)
-    {
-        var plane = new ControlPlane();
-        plane.AddNode("one", node => node with
-        {
-            Description = node.Description with { DaemonVersion = version, Capabilities = (AgentCapabilities)capabilities, Networking = new() },
-        });
-        Assert.That(TrafficPoll.NodesOf(plane.State).Any(), Is.EqualTo(hasProxy));
+        foreach (var message in new ManagerMessage[] { new SessionSettings(), new StatusAck(), new NodeRemoved() })
+            Assert.That(OutdatedAgents.Adapt(message, Hello(version)), Is.SameAs(message));
     }
 
     [TestCase("upgraded"), TestCase("outdated"), TestCase("down")]
@@ -63,17 +50,17 @@ internal sealed class OutdatedAgentTests
     public async Task A_version_from_before_the_migration_is_trusted_only_once_the_node_has_confirmed_it(string outcome, CancellationToken ct)
     {
         var (plane, time) = (new ControlPlane(), new FakeTimeProvider());
-        plane.AddNode("one", node => node with { Description = Hello("0.5.0").Description });
+        plane.AddNode("one", node => node with { Description = Hello("0.6.0").Description });
         string? connected = null;
         var confirmation = StoredVersions.ConfirmAsync(plane.Store, _ => connected, time, ct);
         Assert.That(confirmation.IsCompleted, Is.False);
-        connected = "0.7.0";
+        connected = "0.8.0";
         Assert.That(StoredVersions.ConfirmAsync(plane.Store, _ => connected, time, ct).IsCompleted, Is.False, "not stored yet");
 
         if (outcome == "upgraded")
-            plane.ChangeNode("one", node => node with { Description = Hello("0.7.0").Description });
+            plane.ChangeNode("one", node => node with { Description = Hello("0.8.0").Description });
         else if (outcome == "outdated")
-            connected = "0.5.0";
+            connected = "0.6.0";
         else
             plane.SetNodeState("one", NodeState.Down);
         time.Advance(TimeSpan.FromSeconds(1));
@@ -83,6 +70,6 @@ internal sealed class OutdatedAgentTests
 
     internal static AgentHello Hello(string version) => new()
     {
-        Description = new NodeDescription { Hostname = "host", DaemonVersion = version }, SupportsStreams = version != "0.2.0",
+        Description = new NodeDescription { Hostname = "host", DaemonVersion = version }, SupportsStreams = version is not ("0.1.0" or "0.2.0"),
     };
 }

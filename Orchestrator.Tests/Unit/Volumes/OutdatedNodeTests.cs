@@ -9,14 +9,14 @@ namespace Orchestrator.Tests.Unit.Volumes;
 /// <summary>Service db runs on node a, with the volume data.</summary>
 public sealed class OutdatedNodeTests
 {
-    private const string Reason = "runs swarmnet 0.5.0, which gets no new work from this version: upgrade the node";
+    private const string Reason = "runs swarmnet 0.6.0, which gets no new work from this version: upgrade the node";
 
     [Test]
     public void A_backup_fails_before_it_stops_the_task([Values] BackupConsistency consistency)
     {
         var rig = new BackupRig("data");
         rig.SetPolicy("data", consistency: consistency);
-        rig.Cluster.SetVersion("a", "0.5.0");
+        rig.Cluster.SetVersion("a", "0.6.0");
         var tasks = rig.State.Tasks;
 
         Assert.That(rig.BackUp("data").Error, Is.EqualTo($"node a {Reason}"));
@@ -34,7 +34,7 @@ public sealed class OutdatedNodeTests
             rig.Observe = () =>
             {
                 if (rig.Runs.Any(run => run.Phase == phase))
-                    rig.Cluster.SetVersion(outdated, "0.5.0");
+                    rig.Cluster.SetVersion(outdated, "0.6.0");
             };
 
             Assert.That(rig.Restore("data", run => run with { NodeId = new("b") }).Error, Is.EqualTo($"node {outdated} {Reason}"));
@@ -47,7 +47,7 @@ public sealed class OutdatedNodeTests
     public void A_volume_is_restored_elsewhere_only_once_its_node_is_down()
     {
         var rig = Saved();
-        rig.Cluster.SetVersion("a", "0.5.0");
+        rig.Cluster.SetVersion("a", "0.6.0");
         var planner = new RestorePlanner(rig.State, "", "data", new(false, false, false, "b", name => rig.State.Nodes[name]));
         Assert.That(planner.RequireNoConflict, Throws.Exception.Message.EqualTo($"node a {Reason}"));
 
@@ -63,7 +63,7 @@ public sealed class OutdatedNodeTests
         var db = moving.Cluster.CreateOnA("db", Named("data"));
         var task = moving.Cluster.Plane.Running(db).Single();
         moving.Start("data", "b");
-        moving.Cluster.SetVersion(outdated, "0.5.0");
+        moving.Cluster.SetVersion(outdated, "0.6.0");
         moving.Run();
 
         Assert.That((moving.Move.Phase, moving.Move.Message, moving.Move.Attempts), Is.EqualTo((VolumeMovePhase.Failed, $"node {outdated} {Reason}", 0)));
@@ -76,7 +76,7 @@ public sealed class OutdatedNodeTests
     {
         await using var shop = await CommandCluster.StartAsync();
         shop.Cluster.Remove(shop.Cluster.CreateOnA("db", Named("data")));
-        shop.Cluster.SetVersion("a", "0.5.0");
+        shop.Cluster.SetVersion("a", "0.6.0");
         var volumes = shop.Cluster.State.Volumes;
 
         Assert.That((await shop.RunAsync(command)).Error, Does.Contain($"node a {Reason}"));
@@ -88,7 +88,7 @@ public sealed class OutdatedNodeTests
     {
         var cluster = new VolumeCluster();
         var db = cluster.CreateOnA("db", Named("data"));
-        cluster.SetVersion("a", "0.5.0");
+        cluster.SetVersion("a", "0.6.0");
         cluster.Set(NodeState.Down, "a", "b");
         cluster.Write("data", writes => writes.Reset());
         Assert.That(cluster.NodesOf(db), Is.EqualTo("c"));
@@ -102,9 +102,9 @@ public sealed class OutdatedNodeTests
         cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
         var session = new SessionVolumes(new("a"));
 
-        cluster.SetVersion("a", "0.5.0");
-        Assert.That(session.Next(cluster.State, cluster.State.Nodes["a"].Description), Is.Null);
         cluster.SetVersion("a", "0.6.0");
+        Assert.That(session.Next(cluster.State, cluster.State.Nodes["a"].Description), Is.Null);
+        cluster.SetVersion("a", "0.7.0");
         Assert.That(session.Next(cluster.State, cluster.State.Nodes["a"].Description)!.Removals, Has.Length.EqualTo(1));
     }
 
@@ -132,7 +132,7 @@ public sealed class OutdatedNodeTests
         cluster.AddToEngine("a", "data");
         cluster.Plane.ChangeNode("a", node => node with
         {
-            Description = node.Description with { DaemonVersion = "0.6.0", Capabilities = AgentCapabilities.Volumes },
+            Description = node.Description with { DaemonVersion = "0.7.0", Capabilities = AgentCapabilities.Volumes },
         });
         cluster.Run();
         Assert.That(cluster.NodesOf(db), Is.EqualTo("a"));

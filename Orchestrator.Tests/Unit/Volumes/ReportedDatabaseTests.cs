@@ -204,14 +204,6 @@ public sealed class ReportedDatabaseTests
     }
 
     [Test]
-    public void No_claim_is_stored_while_an_older_manager_would_skip_it()
-    {
-        var older = new VolumeCluster { ClaimOf = _ => new() };
-        older.Create("db", VolumeCluster.Named("data"));
-        Assert.That(older.State.Tasks.Values.Single().Status, Has.Property(nameof(TaskStatus.Claim)).Null);
-    }
-
-    [Test]
     public async Task A_claim_is_refused_beside_an_older_service_with_the_same_program()
     {
         await CreateAsync("old", "--mount src=data,dst=/data store");

@@ -193,9 +193,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     private CliException ErrorOf(HttpResponseMessage response, CancellationToken ct)
     {
         var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}", address.Target);
-        return address.IsDryRun && DockerMessages.IsUnknownRoute(error)
-            ? UpgradeErrors.PreviousCluster("has no dry run for this command")
-            : address.Gate?.Explain(error) ?? error;
+        return address.Gate?.Explain(error) ?? error;
     }
 
     private HttpResponseMessage Observed(HttpResponseMessage response)

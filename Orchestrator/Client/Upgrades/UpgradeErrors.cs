@@ -20,10 +20,6 @@ internal static class UpgradeErrors
         $"a manager of the cluster is older than {Previous}: {UpgradeFirst}", where,
         $"{WaysForward}\nAn unreachable manager counts too. To list the versions: swarmnet machine ls");
 
-    public static CliException PreviousCluster(string missingRule) => Refusal(
-        $"a manager of {Previous} {missingRule}: {UpgradeFirst}", where: null,
-        $"Run 'swarmnet machine upgrade', or use the client of {Previous} until then");
-
     public static CliException Refusal(string message, string? where, string fix = WaysForward) =>
         new(ExitCode.Unreachable, message, where, fix) { Code = ErrorCodes.UpgradeRequired };
 }

@@ -1,5 +1,3 @@
-using Orchestrator.Control.StoredData;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Backups;
@@ -12,9 +10,7 @@ public static class KnownRepositories
     /// <summary>The newest records that are kept although their secret was removed.</summary>
     private const int MaxWithoutSecret = 256;
 
-    public static IEnumerable<KnownRepository> All(StateSnapshot state) => state.AllowsNewFields()
-        ? state.All(StoredKinds.Repositories).Values
-        : UnrecordedRepositories.Of(state.AllNamespaces);
+    public static IEnumerable<KnownRepository> All(StateSnapshot state) => state.All(StoredKinds.Repositories).Values;
 
     public static IEnumerable<KnownRepository> Of(StateSnapshot state, string ns, BackupRepository repository) =>
         All(state).Where(known => known.IsOf(ns, repository));
@@ -90,8 +86,6 @@ public static class KnownRepositories
 
     private static ImmutableArray<Change> Put(StateSnapshot state, KnownRepository next, DateTimeOffset now)
     {
-        if (!state.AllowsNewFields())
-            return [];
         if (state.All(StoredKinds.Repositories).GetValueOrDefault(next.Key) is not { } old)
             return [Change.Create(next with { Meta = ObjectMeta.New(now) })];
         return Canonical.Same(old, next with { Meta = old.Meta })

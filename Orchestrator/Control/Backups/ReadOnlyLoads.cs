@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
@@ -12,7 +11,7 @@ internal static class ReadOnlyLoads
     /// <param name="run">with its copied siblings</param>
     public static ImmutableArray<string> PathsOf(StateSnapshot state, BackupRun run, ServiceTask writer, Volume copy)
     {
-        if (!state.AllowsNewFields() || !state.Node(copy.NodeId)!.Description.RunsContainers)
+        if (!state.Node(copy.NodeId)!.Description.RunsContainers)
             return [];
         if (run is { Settings.Preset.Length: > 0, IsForced: false })
             return [.. new LoadedMounts(state, copy, writer).UncopiedBy(run)];

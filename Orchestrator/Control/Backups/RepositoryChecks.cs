@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>A restic repository in use. <c>Target</c> is its location, plus the node for a local folder.</summary>
@@ -73,8 +71,7 @@ public static class RepositoryChecks
             return [];
         var otherTargets = All(state).Select(used => used.Target).Where(target => target != check.Target).ToHashSet();
         var kept = policy.Checks.Where(earlier => otherTargets.Contains(earlier.Target));
-        var subset = state.AllowsNewFields() ? SubsetOf(repository) : "";
-        return [Change.Update(policy with { Checks = [.. kept, check with { Subset = subset }] })];
+        return [Change.Update(policy with { Checks = [.. kept, check with { Subset = SubsetOf(repository) }] })];
     }
 
     /// <summary>A local folder is a separate repository on each node, so its target includes the node ID.</summary>

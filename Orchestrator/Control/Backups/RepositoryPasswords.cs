@@ -1,6 +1,5 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Backups;
 
@@ -71,7 +70,7 @@ public static class RepositoryPasswords
             && !run.IsFinished && run.Phase != BackupPhase.Queued))
             return null;
         if (state.Node(known.NodeId) is { IsReady: true, IsOutdated: false } node
-            && MayReceiveSecrets(node, pending.Policy) && (!known.IsShared || node.GuardsRepositories()))
+            && MayReceiveSecrets(node, pending.Policy))
             return node.Id;
         return known.IsShared || known.NodeId is null ? leader : null;
     }

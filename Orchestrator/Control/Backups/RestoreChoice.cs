@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
@@ -25,7 +24,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         {
             Snapshot = snapshot.Id,
             SnapshotAt = IsFromSameVolume ? snapshot.Time : null,
-            Owner = state.AllowsNewFields() ? SnapshotNames.ReplicaOf(snapshot, run.Volume) : null,
+            Owner = SnapshotNames.ReplicaOf(snapshot, run.Volume),
             // The restored volume gets this ID for its data, so that its next backup does not report it as replaced.
             LineageId = IsFromSameVolume ? history.AcceptanceOf(run.Source).LineageIdAfterRestoreOf(snapshot) : "",
             Group = siblingRuns.Length > 0 ? run.Id : "",

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Applies the result of a restic command to a <see cref="BackupRun"/>, which backs up or restores one volume.
@@ -53,7 +51,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> AfterError(BackupRun updated, string error)
     {
-        if (run is { IsRestore: true, Phase: BackupPhase.Preparing } && state.AllowsNewFields())
+        if (run is { IsRestore: true, Phase: BackupPhase.Preparing })
             return _changes.ReleaseAndEnter(BackupPhase.Failed,
                 _changes.Runs.Select(member => member with { Error = error, IsRepositoryUnreadable = true }));
         if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Extends a restore to the siblings of its volume. A backup stops a task once, and saves all volumes that the
@@ -78,7 +76,7 @@ internal sealed class SiblingRestores(
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id, LineageId = lineageId,
-            SnapshotAt = match.Time, Owner = state.AllowsNewFields() ? SnapshotNames.ReplicaOf(match, volume) : null,
+            SnapshotAt = match.Time, Owner = SnapshotNames.ReplicaOf(match, volume),
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <param name="Spec">has the routes that the revision's tasks serve, with their ports and options</param>
@@ -44,7 +42,8 @@ public sealed class BackendRouting
     /// <summary>The result depends on the routes and ports of other services.</summary>
     public bool HasOldRoutes { get; }
 
-    /// <summary>The service with all routes that are served, and with their certificates.</summary>
+    /// <summary>The service with all routes that are served, their certificates, and the access rules that any of its
+    /// tasks still has.</summary>
     public Service Union { get; }
 
     /// <summary>The spec with the routes and options of the revision's tasks.</summary>
@@ -120,7 +119,8 @@ public sealed class BackendRouting
             : RouteLabels.WithRoutes(Newest, routes);
         foreach (var spec in serving.Where(spec => RouteLabels.HasOtherHosts(spec, Newest)))
             union = RouteLabels.WithCertificatesOf(_state, union, spec);
-        return OlderProxies.WithOptionsForAll(union, Newest, Revisions.Select(SpecWithRules), onlyServing);
+        return Revisions.Select(SpecWithRules).Aggregate(
+            union, (spec, old) => AccessRules.KeepRemoved(spec, RenamedRoutes.ExtendRules(old, Newest)));
     }
 
     /// <summary>Only a spec with a route has rules, and the tasks of a revision without routes may still run.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Makes writes conflict that could together leave a route unprotected. Preconditions on the services that a
@@ -12,8 +10,6 @@ public static class RouteSequences
     /// <returns>the changes to commit together with the services</returns>
     public static IEnumerable<Change> Advance(StateSnapshot state, IEnumerable<Service> written)
     {
-        if (!state.AllowsNewFields())
-            return [];
         var stored = state.All(StoredKinds.RouteSequences);
         return written.Where(service => UnprotectedRoutes.MayBeOpenedBy(state, service))
             .SelectMany(service => GatewayOptions.Domains.Of(service.Spec)).SelectMany(route => RowsOf(route.Host))

@@ -1,7 +1,6 @@
 using System.Net;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Networks;
 
@@ -12,7 +11,7 @@ public static class ClusterOpenPorts
     public static PortSet Of(StateSnapshot state) => PortSet.Parse(TextOf(state.Cluster?.Spec)) ?? PortSet.Empty;
 
     /// <inheritdoc cref="NetworkUpdate.OpenPorts"/>
-    public static string? ForNodes(StateSnapshot state) => state.AllowsNewFields() ? TextOf(state.Cluster?.Spec) : null;
+    public static string ForNodes(StateSnapshot state) => TextOf(state.Cluster?.Spec);
 
     public static string? ProblemOf(ClusterSpec spec) => PortSet.Parse(TextOf(spec)) is null
         ? $"label {LabelNames.OpenPorts}: must be a list of ports, such as 80,9000-9010/udp"

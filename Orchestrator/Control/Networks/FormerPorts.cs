@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Networks;
 
@@ -54,7 +53,7 @@ public static class FormerPorts
     internal static ImmutableArray<PortConfig> DynamicAfter(
         StateSnapshot state, Service stored, ImmutableArray<PortConfig> next)
     {
-        if (!state.AllowsNewFields() || WorkloadUpdates.AppliesTo(stored.Spec))
+        if (WorkloadUpdates.AppliesTo(stored.Spec))
             return [];
         var candidates = stored.FormerDynamicPorts.Concat(stored.IngressPorts).Except(next).ToList();
         if (candidates.Count == 0)

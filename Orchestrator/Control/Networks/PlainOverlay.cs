@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Networks;
 
@@ -58,7 +57,7 @@ public static class PlainOverlay
     /// be able to gain and replace hosts. A host that has left and returns counts with its former node.</summary>
     private static bool HasUnapprovedTraffic(StateSnapshot state, string joiningHostname)
     {
-        if (state.AllowsNewFields() && state.Cluster is not { HadPlainOverlay: true })
+        if (state.Cluster is not { HadPlainOverlay: true })
             return false;
         Node[] nodes =
         [

@@ -84,8 +84,6 @@ internal static class NodeFilters
             RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.PushedImages(candidate)),
         SecurityFilters.HostAccess,
         IsolationFilters.Runtime,
-        IsolationFilters.Socket,
-        IsolationFilters.Metadata,
         NodeFilter.Of("secrets and configs", FilterScope.Static, ProvidesFiles,
             "secrets and configs not supported on", RequeueEvents.NodeReady, (_, _) => RejectionDetails.Files()),
         NodeFilter.Of("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",

@@ -35,8 +35,6 @@ public sealed class SchedulingRequest
         PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: hasOverlay)];
         Plugins = NeededPlugins.Of(spec.Template);
         Runtimes = [.. ContainerRuntimes.Of(spec)];
-        UsesInspectSocket = DockerSockets.UsesInspect(spec);
-        BlocksMetadata = hasOverlay && MetadataAccess.IsBlocked(current);
         Restrictions = spec.Restrictions | current.Restrictions;
         RequiredCapabilities = SecurityFilters.RequiredCapabilities(spec)
             | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0);
@@ -111,11 +109,6 @@ public sealed class SchedulingRequest
 
     public ImmutableArray<string> Runtimes { get; }
 
-    public bool UsesInspectSocket { get; }
-
-    /// <summary>The node's router must keep the tasks from a cloud's metadata service.</summary>
-    public bool BlocksMetadata { get; }
-
     public ImmutableArray<Dependency> Dependencies { get; }
 
     /// <summary>The node attributes to spread over, as in Docker's <c>--placement-pref</c>; outermost first.</summary>
@@ -141,8 +134,7 @@ public sealed class SchedulingRequest
             var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
             var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
-            var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0 || !Runtimes.IsEmpty
-                || UsesInspectSocket;
+            var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0 || !Runtimes.IsEmpty;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsCapabilities && !isPushed;
             var otherRequirements = isUnconstrained ? "" : Encode( // most services are spared the encoding
                 Constraints.Select(constraint => constraint?.Text ?? ""),
@@ -150,8 +142,8 @@ public sealed class SchedulingRequest
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins, Runtimes,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                [$"{UsesNetworks}/{Networks.IsEmpty}/{BlocksMetadata}"],
-                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{isPushed}/{UsesInspectSocket}"]);
+                [$"{UsesNetworks}/{Networks.IsEmpty}"],
+                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{isPushed}"]);
             return new RankingKey(Strategy, NanoCpus, MemoryBytes, Estimate?.SizeKey ?? 0, otherRequirements);
         }
     }

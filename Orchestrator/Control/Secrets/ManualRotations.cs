@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Secrets;
@@ -19,7 +18,7 @@ public static class ManualRotations
     public static SecretOrConfig Next(
         StateSnapshot state, SecretOrConfig current, SecretOrConfig requested, RotationSource source)
     {
-        if (StackObjects.StackOf(current) is null || !state.AllowsNewFields())
+        if (StackObjects.StackOf(current) is null)
             return requested;
         var (digest, isSame) = (DigestOf(requested), HaveSameContent(current, requested));
         if (source == RotationSource.Deployment)

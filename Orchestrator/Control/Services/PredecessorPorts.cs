@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Passes the ports on which a task listened to its successor in an update. Without a health check, they are
@@ -15,7 +13,7 @@ public static class PredecessorPorts
     /// <returns>empty in a rollback, which must also be able to restore a version that never listens</returns>
     internal static ImmutableArray<int> ToInherit(StateSnapshot state, ServiceTask replaced, ulong revision)
     {
-        if (state.Service(replaced.ServiceId) is not { Spec.Mode.IsJob: false } service || !state.AllowsNewFields()
+        if (state.Service(replaced.ServiceId) is not { Spec.Mode.IsJob: false } service
             || service.UpdateStatus?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused)
             return [];
         if (replaced.RunningSince is null) // a retry, or the next update, has the same predecessor

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
@@ -16,7 +15,7 @@ public static class StartGraces
         var spec = state.SpecOf(task);
         var statedPeriod = spec.Template.Container.Health?.StartPeriod ?? TimeSpan.Zero;
         if (state.Service(task.ServiceId) is not { } service || spec.Labels.ContainsKey(WorkloadLabels.Origin)
-            || (statedPeriod > TimeSpan.Zero && statedPeriod <= NoStartPeriod) || !state.AllowsNewFields())
+            || (statedPeriod > TimeSpan.Zero && statedPeriod <= NoStartPeriod))
             return null;
         var deadline = ServiceOptions.UpdateDeadline.Of(service.Spec);
         return new()

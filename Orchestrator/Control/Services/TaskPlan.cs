@@ -1,7 +1,6 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -104,7 +103,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         foreach (var task in tasks)
         {
             var current = _tasks[task.Key];
-            if (current.IsDesiredToRun() && !current.Status.State.IsTerminal() && State.AllowsNewFields())
+            if (current.IsDesiredToRun() && !current.Status.State.IsTerminal())
                 current = current with { StopCause = cause };
             PutIfChanged(permit.Stop(current, desired));
         }

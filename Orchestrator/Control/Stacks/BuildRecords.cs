@@ -1,15 +1,12 @@
 using Orchestrator.Control.Images;
-using Orchestrator.Control.StoredData;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Reads and writes <see cref="BuildRecord"/>s. Pure. States are scoped to one namespace.</summary>
 public static class BuildRecords
 {
-    public static BuildRecord? Find(StateSnapshot state, string stack, string tag) => state.AllowsNewFields()
-        ? state.All(StoredKinds.Builds).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + tag)
-        : RevisionBuilds.Of(state, stack).FirstOrDefault(record => record.Tag == tag);
+    public static BuildRecord? Find(StateSnapshot state, string stack, string tag) =>
+        state.All(StoredKinds.Builds).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + tag);
 
     /// <summary>A new record also deletes those whose image is gone and whose tag no revision has, so that short-lived
     /// stacks and tags do not fill the store.</summary>

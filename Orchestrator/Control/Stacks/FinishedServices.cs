@@ -1,5 +1,4 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -31,7 +30,7 @@ public static class FinishedServices
             .Select(service => new OneShotHistory(state, service))
             .SelectMany(history => history.Runs.Where(run => run.Outcome == JobOutcome.Complete).Select(history.SpecOf))
             .OfType<ServiceSpec>().ToList();
-        if (finished.Count == 0 || StackObjects.StackOf(removed[0]) is not { } stack || !state.AllowsNewFields())
+        if (finished.Count == 0 || StackObjects.StackOf(removed[0]) is not { } stack)
             return [];
         return
             from revision in new StackRevisions(state.In(removed[0].Namespace), stack).All

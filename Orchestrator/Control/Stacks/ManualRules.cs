@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -25,7 +24,7 @@ public static class ManualRules
             : null;
 
     public static Service AfterCommand(StateSnapshot state, Service old, Service next) =>
-        old.RuleBaseline is null && StackObjects.StackOf(old) is not null && state.AllowsNewFields()
+        old.RuleBaseline is null && StackObjects.StackOf(old) is not null
             ? next with { RuleBaseline = BaselineOf(old.Spec, next.Spec) }
             : next;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Decides which revisions of a stack are kept: the newest ones, and older ones still needed.</summary>
@@ -23,7 +21,7 @@ internal static class RevisionRetention
             .Where(revision => !rollbackTargets.Contains(revision.Number) && !IsBeingRolledOut(revision));
         var kept = revisions.ExceptBy(expired.Select(old => old.Number), revision => revision.Number).ToList();
         foreach (var (previous, revision) in revisions.Zip(revisions.Skip(1)))
-            if (state.AllowsNewFields() && !kept.Contains(previous) && kept.IndexOf(revision) is >= 0 and var index)
+            if (!kept.Contains(previous) && kept.IndexOf(revision) is >= 0 and var index)
                 kept[index] = WithExpiredOutcomes(revision, revisions, kept);
         return kept;
     }

@@ -18,7 +18,7 @@ public static class TransactionProposals
         var command = transaction.ToCommand();
         var applied = command.Length <= IProposer.MaxCommandBytes
             ? await proposer.ProposeAsync(command, ct)
-            : await ProposeInPartsAsync(proposer, command, ct);
+            : await ProposeInPartsAsync(proposer, command, transaction.Format, ct);
         StoreInstruments.Writes.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
         return applied;
     }
@@ -28,31 +28,19 @@ public static class TransactionProposals
 
     /// <summary>Only the last entry changes other objects than parts, so the commit is atomic.</summary>
     private static async ValueTask<Applied> ProposeInPartsAsync(
-        IProposer proposer, ReadOnlyMemory<byte> command, CancellationToken ct)
+        IProposer proposer, ReadOnlyMemory<byte> command, int format, CancellationToken ct)
     {
         if (command.Length > LargeTransactions.MaxBytes)
-            throw TooLarge($"{LargeTransactions.MaxBytes >> 20} MiB. Split it into smaller changes");
-        var entry = new Transaction { Format = Transaction.CurrentFormat };
+            throw new ProposalException(ProposalFailure.TooLarge, $"the change is {command.Length} bytes; the limit is "
+                + $"{LargeTransactions.MaxBytes >> 20} MiB. Split it into smaller changes");
         List<TransactionPart> parts = [.. LargeTransactions.Split(command)];
-        try
+        foreach (var part in parts)
         {
-            foreach (var creation in parts.Select(part => entry with { Changes = [Change.Create(part)] }))
-            {
-                var applied = await proposer.ProposeAsync(creation.ToCommand(), ct);
-                if (applied.Rejection is { Kind: not RefusalKind.Exists }) // an existing part has the same content
-                    return applied;
-            }
+            var applied = await proposer.ProposeAsync(Transaction.Of(Change.Create(part)).ToCommand(), ct);
+            if (applied.Rejection is { Kind: not RefusalKind.Exists }) // an existing part has the same content
+                return applied;
         }
-        catch (ProposalException e) when (e.Failure == ProposalFailure.TooNew)
-        {
-            // A caller that can split its change does so only after this failure.
-            throw TooLarge($"{IProposer.MaxCommandBytes >> 20} MiB until all managers are upgraded and reachable. "
-                + "Upgrade the managers first");
-        }
-        entry = entry with { Parts = [.. parts.Select(part => part.Digest)] };
+        var entry = new Transaction { Format = format, Parts = [.. parts.Select(part => part.Digest)] };
         return await proposer.ProposeAsync(entry.ToCommand(), ct);
-
-        ProposalException TooLarge(string limit) =>
-            new(ProposalFailure.TooLarge, $"the change is {command.Length} bytes; the limit is {limit}");
     }
 }

@@ -32,11 +32,10 @@ public static class FormatMigration
         if (Introduces(Formats.DataDefaults) && PlainOverlay.IsInUse(state))
             cluster = cluster with { HadPlainOverlay = true };
         if (Introduces(Formats.DataDefaults))
-            changes.AddRange(EarlierManualChanges.Mark(state));
-        if (Introduces(Formats.DataDefaults) && target >= Formats.DataDefaults)
-            changes.AddRange(RevisionBuilds.Of(state).Select(Change.Create).Concat(UnnamedPresets.Name(state)));
-        if (Introduces(Formats.DataDefaults) && target >= Formats.DataDefaults)
-            changes.AddRange(UnrecordedRepositories.Of(state).Select(Change.Create));
+            changes.AddRange([
+                .. EarlierManualChanges.Mark(state), .. RevisionBuilds.Of(state).Select(Change.Create),
+                .. UnnamedPresets.Name(state), .. UnrecordedRepositories.Of(state).Select(Change.Create),
+            ]);
         // DataSafety is the format of version 0.4. Services created up to the cutoff time keep running without the
         // Compose keys privileged, devices and pid, which versions 0.1 and 0.2 ignored.
         if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } cutoffTime)

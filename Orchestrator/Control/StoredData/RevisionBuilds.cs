@@ -11,7 +11,7 @@ public static class RevisionBuilds
             .SelectMany(revision => Of(state.In(revision.Namespace), revision.Stack));
 
     /// <param name="state">the view of the stack's namespace</param>
-    public static IEnumerable<BuildRecord> Of(StateSnapshot state, string stack)
+    private static IEnumerable<BuildRecord> Of(StateSnapshot state, string stack)
     {
         var records = new SortedDictionary<string, BuildRecord>(StringComparer.Ordinal);
         var seen = new HashSet<(string Tag, string Image)>();

@@ -22,7 +22,6 @@ public static class FirstDeployments
     /// <param name="state">of one namespace</param>
     /// <param name="requested">its services are those of all namespaces</param>
     public static ImmutableArray<string> ToStore(StateSnapshot state, StackRevision requested) =>
-        !state.AllowsNewFields() ? [] :
         [
             .. requested.CheckedServices.Intersect(requested.Deployment!.Services)
                 .Union(new StackRevisions(state, requested.Stack).All.SelectMany(old => old.CheckedServices))

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Upgrades;
-
 namespace Orchestrator.Control.Usage;
 
 /// <summary>A report that has passed <see cref="UsageValidation"/>.</summary>
@@ -77,10 +75,10 @@ public sealed class UsageAggregator
         return sums;
     }
 
-    /// <summary>Nodes that are down or have no proxy count as having reported. They would block scaling down.</summary>
+    /// <summary>Nodes that are down count as having reported. They would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
-        : node.IsDown || !node.HasProxy();
+        : node.IsDown;
 
     /// <param name="Period">the reporting period when the report arrived</param>
     private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);

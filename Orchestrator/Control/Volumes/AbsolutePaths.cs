@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -114,7 +113,7 @@ public sealed class AbsolutePaths(StateSnapshot state, ServiceSpec spec)
             return [];
         return new StackObjects(state, stack).Services
             .Where(peer => peer.Revision == 1 && !StatesSwarm(peer.Spec))
-            .Where(peer => peer.Spec.HasSafeDefaults || !state.AllowsNewFields())
+            .Where(peer => peer.Spec.HasSafeDefaults)
             .Where(peer => state.TasksOf(peer.Id).Values.All(task => task.NodeId is null)).Select(peer => peer.Spec);
 
         static bool MayShareNode(ServiceSpec spec) => spec.Template.HasMounts() || !Dependencies.Of(spec).IsEmpty;

@@ -34,7 +34,7 @@ public static class ImageDefaults
     }
 
     /// <summary>Redis saves its data when it stops, and a kill loses the writes since its last save.</summary>
-    internal static TimeSpan? StopGraceOf(ContainerSpec container) =>
+    private static TimeSpan? StopGraceOf(ContainerSpec container) =>
         container is { StopGracePeriod: null, Mounts.IsEmpty: false }
         && DatabaseImages.KindOf(container.Image) == DatabaseKind.Redis ? RedisStopGrace : null;
 

@@ -1,7 +1,8 @@
 namespace Orchestrator.Core.StoredData;
 
 /// <summary>The log formats that replay and migration must tell apart. Each is named after one feature that it added.
-/// Version 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, 0.4 up to 17, 0.5 up to 18, and 0.6 up to 19.</summary>
+/// Version 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, 0.4 up to 17, 0.5 up to 18, 0.6 up to 19, and 0.7
+/// up to 20.</summary>
 public static class Formats
 {
     /// <summary>The oldest format that is still read. It predates version 0.1.</summary>

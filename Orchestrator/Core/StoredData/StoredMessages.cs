@@ -79,13 +79,6 @@ public static class StoredMessages
     /// <summary>Needed for the snapshots of version 0.3, which are not tagged with a lineage ID.</summary>
     public static bool FoundReplacedVolume(BackupRun run) => Has(run.Warning, VolumeReplaced);
 
-    /// <summary>An agent of version 0.6 reports these failures only as text.</summary>
-    public static ResticResult WithFailureFlags(ResticResult result) => result with
-    {
-        IsWrongPassword = result.IsWrongPassword || Starts(result.Error, "the password does not open"),
-        IsRepositoryMissing = result.IsRepositoryMissing || Starts(result.Error, "there is no repository at "),
-    };
-
     private static string ContainerOf(TaskStatus status)
     {
         var error = Starts(status.Error, NotReady) ? status.Error[NotReady.Length..] : status.Error;

@@ -5,16 +5,16 @@ namespace Orchestrator.Core.Upgrades;
 public static class UpgradeGate
 {
     /// <summary>The oldest release that runs beside this one.</summary>
-    public const string PreviousRelease = "0.6";
+    public const string PreviousRelease = "0.7";
 
     /// <summary>The log format of <see cref="PreviousRelease"/>. State in a lower format must be migrated before
     /// anything else is written.</summary>
-    public const int OldestWritableFormat = 19;
+    public const int OldestWritableFormat = 20;
 
     private static readonly Version Previous = Version.Parse(PreviousRelease);
 
     /// <summary>Whether a daemon is older than <see cref="PreviousRelease"/>.</summary>
-    /// <param name="version">as a daemon reports it, such as <c>0.6.0</c>; empty until a node has connected</param>
+    /// <param name="version">as a daemon reports it, such as <c>0.7.0</c>; empty until a node has connected</param>
     public static bool IsOutdated(string version) => ReleaseOf(version) is { } release && release < Previous;
 
     /// <summary>Whether a version is older than this release. False for an unknown version.</summary>

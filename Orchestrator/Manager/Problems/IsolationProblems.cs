@@ -1,5 +1,4 @@
 using Orchestrator.Control.Access;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
@@ -20,8 +19,6 @@ internal static class IsolationProblems
         .. state.Services.Values.Select(OfUnappliedKeys).OfType<Problem>(),
         .. state.Services.Values.Where(service => MetadataAccess.IsOpenByAge(service.Spec))
             .GroupBy(service => service.Namespace).Select(OfOlderServices),
-        .. state.Nodes.Values.Where(node => !node.FiltersMetadata()).Select(node => OfOlderNode(state, node))
-            .OfType<Problem>(),
     ];
 
     private static Problem? OfSocket(StateSnapshot state, Service service)
@@ -71,15 +68,6 @@ internal static class IsolationProblems
         {
             Namespace = services.Key, MayBeTransient = false,
         };
-
-    private static Problem? OfOlderNode(StateSnapshot state, Node node)
-    {
-        var mustFilter = state.TasksOn(node.Id).Values
-            .Any(task => task.Status.State.HoldsResources() && MetadataAccess.IsBlocked(state, task));
-        return !mustFilter ? null : Problem.Of(ProblemKind.Metadata, node, new(
-            Severity.Warn, Check, $"tasks on node {node.Description.Hostname} can reach a cloud's metadata service",
-            $"swarmnet {node.Description.DaemonVersion} does not block it", "upgrade the node"));
-    }
 
     private static string NamesOf(IEnumerable<string> names)
     {

@@ -168,7 +168,7 @@ public static class DispatchingEndpoints
         var response = new LeaderViewResponse
         {
             Now = view.Now, Index = view.Index, TermStart = view.TermStart,
-            Nodes = [.. view.ConfirmedUntil!.Select(pair => new ConfirmedNode { Id = pair.Key, Until = pair.Value })],
+            Nodes = [.. view.ConfirmedUntil.Select(pair => new ConfirmedNode { Id = pair.Key, Until = pair.Value })],
         };
         await ClusterCall.WriteAsync(context, response, ct);
     }

@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
@@ -46,8 +45,6 @@ internal sealed class LeaderViewSource(
     {
         using var body = new ReadOnlyMemoryContent(RecordSerializer.Serialize(new LeaderViewRequest { Nodes = nodes }));
         using var response = await _client.PostAsync(new Uri($"https://{leader}{ClusterPaths.LeaderView}"), body, ct);
-        if (response.StatusCode == HttpStatusCode.NotFound) // the leader lacks the route, and judges by time alone
-            return new(time.GetUtcNow(), Index: 0, ConfirmedUntil: null);
         if (!response.IsSuccessStatusCode)
             return null;
         var view = RecordSerializer.Deserialize<LeaderViewResponse>(await response.Content.ReadAsByteArrayAsync(ct));

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Sessions.Volumes;
@@ -17,12 +16,6 @@ internal static class NodeChanges
     {
         if (description.Volumes is { } inventory)
             description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
-        if (description.Networking is { AllowsPlainOverlay: not null } networking && !state.AllowsNewFields())
-            description = description with { Networking = networking with { AllowsPlainOverlay = null } };
-        if (description.Networking is { InputFilters.IsEmpty: false } filtered && !state.AllowsNewFields())
-            description = description with { Networking = filtered with { InputFilters = [] } };
-        if (description.Networking is { ErringServices.IsEmpty: false } erring && !state.AllowsNewFields())
-            description = description with { Networking = erring with { ErringServices = [] } };
         // The number determines the node's overlay addresses.
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Options;
-using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -39,8 +38,9 @@ internal static class NodeLiveness
     /// </summary>
     public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
-        // A host whose daemon has exited cannot stop its tasks, so it never counts as fenced.
-        if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false } || !node.FencesItself())
+        // A host whose daemon has exited cannot stop its tasks, so it never counts as fenced. Nor does an
+        // outdated node, whose version may have no lease.
+        if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false } || node.IsOutdated)
             return false;
         var lastContact = heartbeats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : heartbeats.StartedAt;
         var leaseEnd = lastContact + ExclusiveServices.Lease + ExclusiveServices.Margin;

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Secrets;
@@ -70,6 +69,6 @@ internal sealed record SessionsContext(
         Term = Dispatch.Term,
         Trust = CaRotations.SettingsOf(State.Cluster, State.Node(node), State.Nodes.Count),
         UsagePeriod = Usage.Current.Period,
-        Archive = State.AllowsNewFields() ? ArchiveLimits.Of(State.Cluster?.Spec).Mode : ArchiveMode.Off,
+        Archive = ArchiveLimits.Of(State.Cluster?.Spec).Mode,
     };
 }

@@ -66,9 +66,8 @@ internal sealed class StatusConfirmations(DispatchingContext context, SessionTab
 /// <summary>The leader's clock and <see cref="NodeReports"/>, with which every manager reaches the leader's verdicts.
 /// </summary>
 /// <param name="Index">the confirmations hold for the states from this one on</param>
-/// <param name="ConfirmedUntil">null if the leader is of a release that collects none</param>
 public sealed record LeaderView(
-    DateTimeOffset Now, ulong Index, IReadOnlyDictionary<string, DateTimeOffset>? ConfirmedUntil)
+    DateTimeOffset Now, ulong Index, IReadOnlyDictionary<string, DateTimeOffset> ConfirmedUntil)
 {
     public DateTimeOffset TermStart { get; init; }
 }

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
 
@@ -21,7 +20,7 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = StatusToStore(state, task, report.Update.Status);
+            var status = StatusToStore(task, report.Update.Status);
             if (!Supersedes(task.Status, status))
                 continue;
             changed[task.Key] = task with
@@ -37,17 +36,9 @@ internal static class StatusDecision
         return [.. volumeChanges, .. changed.Values.Select(Change.Update)];
     }
 
-    private static TaskStatus StatusToStore(StateSnapshot state, ServiceTask task, TaskStatus reported)
+    private static TaskStatus StatusToStore(ServiceTask task, TaskStatus reported)
     {
         var status = StatusSanitizer.Sanitize(reported);
-        if (!state.AllowsNewFields())
-            status = status with
-            {
-                Claim = null, WasSignaled = false, Volumes = [], RefusedRequest = "",
-                StoredDetails = status.StoredDetails is { } details
-                    ? details with { IsInStartGrace = false, DeletedVolume = "" }
-                    : null,
-            };
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.
         return task.Status.StoredMinReady == MinReadyKind.WithFallback && status.State.IsTerminal()

@@ -8,27 +8,17 @@ namespace Orchestrator.Manager.Upgrades;
 internal static class OutdatedAgents
 {
     /// <returns>the message that is safe to send to this agent; null if there is none</returns>
-    public static ManagerMessage? Adapt(ManagerMessage message, AgentHello hello)
+    public static ManagerMessage? Adapt(ManagerMessage message, AgentHello hello) => message switch
     {
-        if (message is StatusRequest && !hello.ConfirmsStatuses)
-            return null;
-        if (!UpgradeGate.IsOutdated(hello.Description.DaemonVersion))
-            return message;
-        // Version 0.3 added streams, together with the gateway and all message types below.
-        var isBeforeStreams = !hello.SupportsStreams;
-        return message switch
-        {
-            AssignmentSet set => set with { Put = [.. set.Put.Select(WithoutNewWork)] },
-            // An unknown message type would end the session.
-            TaskTokenSet or PluginSet when isBeforeStreams => null,
-            NetworkUpdate update when isBeforeStreams => WithoutGateway(update),
-            SecretOrConfigSet set when isBeforeStreams => WithoutDrivers(set),
-            _ => message,
-        };
-    }
+        // An unknown kind of message would end the session.
+        StatusRequest when !hello.ConfirmsStatuses => null,
+        _ when !UpgradeGate.IsOutdated(hello.Description.DaemonVersion) => message,
+        AssignmentSet set => set with { Put = [.. set.Put.Select(WithoutNewWork)] },
+        SessionSettings or StatusAck or NodeRemoved => message,
+        _ => hello.SupportsStreams ? message : null, // otherwise it may also store private keys unencrypted
+    };
 
-    /// <summary>An agent before 0.7 gets no <see cref="StatusRequest"/>. It sends its statuses without delay, so its
-    /// next heartbeat is the closest to a confirmation.</summary>
+    /// <summary>No command may wait forever for an agent that gets no <see cref="StatusRequest"/>.</summary>
     public static bool CountsAsConfirmation(AgentMessage message, AgentHello? hello) =>
         message is AgentHeartbeat && hello is { ConfirmsStatuses: false };
 
@@ -38,17 +28,4 @@ internal static class OutdatedAgents
         assignment is { StoredStatus.State: < TaskState.Ready, Desired: < TaskState.Shutdown }
             ? assignment with { Desired = TaskState.Shutdown }
             : assignment;
-
-    /// <summary>The agent has no proxy, and would store the private keys and passwords unencrypted.</summary>
-    private static NetworkUpdate WithoutGateway(NetworkUpdate update) => update with
-    {
-        Services = [.. update.Services.Select(service => service with { Http = null })],
-        Proxy = null,
-        Certificates = [],
-        RemovedCertificates = [],
-    };
-
-    /// <summary>The agent would take a secret with a driver for an empty one.</summary>
-    private static SecretOrConfigSet WithoutDrivers(SecretOrConfigSet set) =>
-        set with { Put = set.Put.RemoveAll(file => file.Driver.Length > 0), Provided = [] };
 }

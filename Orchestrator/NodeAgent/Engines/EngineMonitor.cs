@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
-using Orchestrator.Core.Upgrades;
 using Orchestrator.NodeAgent.Images;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
@@ -161,8 +160,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Capabilities = VersionCapabilities.All
-            | (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
+        Capabilities = (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentCapabilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),
     };
 

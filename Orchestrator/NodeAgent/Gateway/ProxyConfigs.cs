@@ -182,7 +182,6 @@ internal static class ProxyConfigs
         Name = task.Name,
         Address = task.Addresses[0].Address,
         HttpPort = task.HttpPort,
-        Targets = task.Targets,
         Revision = task.Revision,
         IsSuspended = task.IsSuspended,
         IsFallback = task.IsFallback, // an old task, which the proxy uses only as a last resort

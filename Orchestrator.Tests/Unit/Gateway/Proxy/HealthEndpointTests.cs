@@ -25,6 +25,23 @@ internal sealed class HealthEndpointTests
     }
 
     [Test]
+    public async Task An_old_task_is_probed_on_the_port_of_its_own_revision()
+    {
+        await using var rig = await StartAsync();
+        using var closed = new ClosedPort();
+        var task = (await rig.TaskAsync("shop.1")).Spec;
+        HttpRoute route = new() { Host = "shop.test", Port = closed.Port };
+        rig.Apply([Service("shop", task with { HttpPort = 0, IsRemote = true }).With(http => http with
+        {
+            Routes = [route],
+            Revisions = [new() { Routes = [route] }, new() { Revision = task.Revision, Routes = [route with { Port = task.HttpPort }] }],
+        })]);
+        rig.Server.Respond(new ProxyRequest { Contact = NodeContact.NoManager });
+        rig.Time.Advance(TimeSpan.FromSeconds(1));
+        Assert.That(await rig.SendAsync(HealthEndpoint.HealthPath), Is.EqualTo("200 ok"));
+    }
+
+    [Test]
     public async Task Working_sites_stay_healthy_without_a_daemon()
     {
         await using var rig = await StartAsync();

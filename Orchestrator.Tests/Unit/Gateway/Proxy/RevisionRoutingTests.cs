@@ -193,21 +193,18 @@ internal sealed class RevisionRoutingTests
     }
 
     [Test]
-    public async Task A_proxy_of_the_previous_release_keeps_the_ports_and_rules_of_all_tasks()
+    public async Task An_outdated_proxy_keeps_the_rules_of_all_tasks()
     {
         _isOlderProxy = true;
         Start("domain=old.test=OLD|domain.option=old.test basic-auth=admin");
         Update("domain=new.test|domain.port=NEW");
         StartCanary();
         foreach (var url in (string[])["old.test/", "new.test/"])
-        {
             Assert.That(await ResponsesAsync(url), Is.EqualTo([NoLogin]));
-            Assert.That(await ResponsesAsync(url, Admin), Is.EqualTo(["200 new /", "200 old /"]));
-        }
     }
 
     [Test]
-    public async Task A_proxy_of_the_previous_release_keeps_the_rules_of_tasks_whose_route_another_service_has_taken()
+    public async Task An_outdated_proxy_keeps_the_rules_of_tasks_whose_route_another_service_has_taken()
     {
         _isOlderProxy = true;
         Start("domain=old.test=OLD|domain.basic-auth=admin");
@@ -285,7 +282,7 @@ internal sealed class RevisionRoutingTests
                 Tasks =
                 [
                     .. routes.Tasks.Values.Where(task => task.IsReady).Select(task =>
-                        ProxyRig.TaskAt(task.Id.Value, task.HttpPort) with { Revision = task.Revision, Targets = task.Targets }),
+                        ProxyRig.TaskAt(task.Id.Value, task.HttpPort) with { Revision = task.Revision }),
                 ],
             };
         _rig.Apply(RecordSerializer.Deserialize<ProxyConfig>(RecordSerializer.Serialize(new ProxyConfig { Services = [.. services] })));

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Commands.Access;
 
@@ -27,8 +26,6 @@ internal static class AccessSettingsCommands
             };
             if (settings == new AccessSettingsDto())
                 throw CliException.Usage("nothing to change: use --tls-port, --address or --allow-registry");
-            if (settings.TlsPort > 0)
-                await UpgradedManagers.RequireAsync(cli.Api, $"would ignore {TlsPort}", ct);
             await cli.Api.UpdateAccessAsync(settings, ct);
         })
     {

@@ -122,12 +122,9 @@ internal static class VolumeBackupCommand
             ? cli.Read("--restore-command", text, ShellWords.SplitPosix)
             : null;
         var command = RepositoryFlags.Command(cli);
-        if (cli.Choice("--dump", DumpPreset.Names) is not { } name)
-            return (command, restore);
-        if ((command ?? restore) is not null)
-            throw CliException.Usage("--dump replaces --command and --restore-command: remove either it or them");
-        var preset = DumpPreset.Find(name)!; // an older manager reads only the commands
-        return (preset.Command, preset.RestoreCommand);
+        return cli.IsGiven("--dump") && (command ?? restore) is not null
+            ? throw CliException.Usage("--dump replaces --command and --restore-command: remove either it or them")
+            : (command, restore);
     }
 
     private static async Task<BackupPolicyDto> PolicyToCopyAsync(Invocation cli, string volume, CancellationToken ct)
@@ -148,21 +145,24 @@ internal static class VolumeBackupCommand
         if (like is "")
             throw CliException.Usage("--like is empty");
         var basePolicy = like is null ? old : await PolicyToCopyAsync(cli, like, ct);
+        var dump = cli.Choice("--dump", DumpPreset.Names);
         var (command, restore) = CommandsOf(cli);
         var consistency = cli.Choice("--consistency", "stop", "command", "live")
-            ?? (command is null ? old.Consistency : "command");
+            ?? (command is null && dump is null ? old.Consistency : "command");
+        if (dump is not null && consistency != "command")
+            throw CliException.Usage($"--dump cannot be combined with --consistency {consistency}: remove one of them");
         var schedule = cli.Text("--schedule") ?? basePolicy.Schedule;
         var members = cli.Choice("--members", "all", "one");
         // The manager keeps a stored command that the request omits. But a volume such as db-1 that only inherits the
         // policy of db-{{.Task.Slot}} has no stored command, so the inherited one must be sent.
         var hasOwnPolicy = old.Volume == volume;
-        if (consistency == "command" && !hasOwnPolicy)
+        if (consistency == "command" && !hasOwnPolicy && dump is null)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         return new BackupPolicyDto
         {
             Repository = RepositoryFlags.Apply(cli, basePolicy.Repository),
             Consistency = consistency,
-            Dump = cli.Text("--dump"),
+            Dump = dump,
             RestoreTest = cli.IsGiven("--restore-test") ? cli.IsOn("--restore-test") : old.RestoreTest,
             Command = command,
             RestoreCommand = restore,

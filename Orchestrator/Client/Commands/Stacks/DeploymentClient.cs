@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Transport;
-using Orchestrator.Client.Upgrades;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -36,7 +35,7 @@ internal static class DeploymentClient
         var path = ApiQuery.Path(Stacks, stack, isSubmission ? "/deploy" : "/plan");
         try
         {
-            return await RequireRouteAsync(api.PostAsync(path, body, DeploymentJson.Wire.StackPlanDto, ct));
+            return await api.PostAsync(path, body, DeploymentJson.Wire.StackPlanDto, ct);
         }
         catch (CliException e) when (e.Causes is { } causes)
         {
@@ -59,16 +58,14 @@ internal static class DeploymentClient
         JsonSerializer.SerializeToNode(plan, DeploymentJson.Wire.StackPlanDto)!;
 
     public static Task<ProjectStateDto> GetProjectStateAsync(this ApiClient api, string stack, CancellationToken ct) =>
-        RequireRouteAsync(
-            api.GetAsync(ApiQuery.Path(Stacks, stack, "/project"), () => DeploymentJson.Wire.ProjectStateDto, ct));
+        api.GetAsync(ApiQuery.Path(Stacks, stack, "/project"), () => DeploymentJson.Wire.ProjectStateDto, ct);
 
     /// <param name="namespaces">an empty name stands for the namespace of the request</param>
     public static Task<ManifestStateDto> GetManifestStateAsync(
         this ApiClient api, IEnumerable<string> namespaces, CancellationToken ct)
     {
         var query = string.Join('&', namespaces.Select(name => $"namespace={Uri.EscapeDataString(name)}"));
-        return RequireRouteAsync(
-            api.GetAsync($"/swarmnet/v1/manifest-state?{query}", () => DeploymentJson.Wire.ManifestStateDto, ct));
+        return api.GetAsync($"/swarmnet/v1/manifest-state?{query}", () => DeploymentJson.Wire.ManifestStateDto, ct);
     }
 
     public static Task<DeploymentPlanDto> ValidateBatchAsync(
@@ -76,16 +73,4 @@ internal static class DeploymentClient
         api.PostAsync(
             "/swarmnet/v1/deployments/plan", ApiBody.Of(batch, DeploymentJson.Wire.DeploymentDto),
             DeploymentJson.Wire.DeploymentPlanDto, ct);
-
-    private static async Task<T> RequireRouteAsync<T>(Task<T> request)
-    {
-        try
-        {
-            return await request;
-        }
-        catch (CliException e) when (DockerMessages.IsUnknownRoute(e))
-        {
-            throw UpgradeErrors.PreviousCluster("cannot plan a deployment");
-        }
-    }
 }

@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Transport;
-using Orchestrator.Client.Upgrades;
 using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Client.Commands.TaskAccess;
@@ -57,8 +56,6 @@ internal static class ExecCommand
     {
         CheckFlags(cli);
         var request = RequestOf(cli);
-        if (cli.IsOn(Detach) || request.WithEntrypoint)
-            await UpgradedManagers.RequireAsync(cli.Api, $"lacks {(cli.IsOn(Detach) ? Detach : WithEntrypoint)}", ct);
         if (cli.IsGiven(ComposeFiles.Profiles)
             && await DormantService.DeployAsync(cli, cli.Arguments[0], ct) is not ExitCode.Ok and var failure)
             return failure;

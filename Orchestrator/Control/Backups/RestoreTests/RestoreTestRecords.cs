@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Backups.RestoreTests;
 
 public enum TestOutcome
@@ -73,7 +71,7 @@ public static class RestoreTestRecords
         var catalog = new BackupCatalog(state);
         var changes =
             from run in state.All(StoredKinds.BackupRuns).Values
-            where run is { IsRestore: true, Phase: BackupPhase.Succeeded } && state.AllowsNewFields()
+            where run is { IsRestore: true, Phase: BackupPhase.Succeeded }
             let policy = catalog.PolicyOf(run.SourceNamespace, run.Source)
             where policy?.Settings.Repository.Location == run.Settings.Repository.Location
             let test = Of(policy, catalog.BackupNameOf(run.SourceNamespace, run.Source))

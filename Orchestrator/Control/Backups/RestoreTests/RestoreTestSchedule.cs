@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Control.Backups.RestoreTests;
 
 /// <summary>Decides when a dump is loaded into a temporary container, to prove that it can be restored. Pure.</summary>
@@ -14,7 +12,7 @@ public static class RestoreTestSchedule
     public static TestedDump? Next(StateSnapshot state, DateTimeOffset now)
     {
         var catalog = new BackupCatalog(state);
-        if (!state.AllowsNewFields() || IsRestoring(state) || RestoreTestRecords.Running(state).Any())
+        if (IsRestoring(state) || RestoreTestRecords.Running(state).Any())
             return null;
         return catalog.Policies.Where(TestedDump.IsTested)
             .SelectMany(catalog.VolumesOf, (policy, volume) => TestedDump.Find(state, catalog, policy, volume))

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Backups.RestoreTests;
 
@@ -50,8 +49,6 @@ public sealed class TestPlacement(StateSnapshot state, TestedDump dump)
             return $"the disk of node {name} is full";
         if (!node.IsSchedulable || node.Description.Runtime == NodeDescription.ProcessRuntime)
             return $"node {name} accepts no new containers";
-        if (!node.RunsTestServers())
-            return $"node {name} needs an upgrade";
         if (node.Id != dump.Source.NodeId && IsolatedTemplates.ReadsHostFiles(IsolatedTemplates.Of(Template)))
             return $"node {name} lacks the files that the task mounts";
         return UnreservedMemoryOf(node) < MinMemoryBytes

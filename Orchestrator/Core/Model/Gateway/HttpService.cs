@@ -73,20 +73,6 @@ public sealed record HttpRoute
     [Key(4)] public string RedirectTo { get; init; } = "";
 }
 
-/// <summary>Overrides a route's port and protocol for one task. It is ignored if there are
-/// <see cref="HttpService.Revisions"/>, which the previous release neither sends nor reads.</summary>
-[MessagePackObject]
-public sealed record RouteTarget
-{
-    [Key(0)] public required string Host { get; init; }
-
-    [Key(1)] public string Path { get; init; } = "";
-
-    [Key(2)] public int Port { get; init; }
-
-    [Key(3)] public bool UsesTls { get; init; }
-}
-
 public enum CertificateSource
 {
     /// <summary>Plain HTTP, or TLS that ends before the gateway.</summary>

@@ -95,9 +95,7 @@ public sealed record ProxyTask
     /// <inheritdoc cref="RoutedTask.IsSuspended"/>
     [Key(5)] public bool IsSuspended { get; init; }
 
-    /// <summary>For a task of an earlier revision: overrides of each route's port and protocol.</summary>
-    [Key(6)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
-
+    // Key 6 is reserved.
     [Key(7)] public bool IsRemote { get; init; }
 
     /// <inheritdoc cref="RoutedTask.IsFallback"/>

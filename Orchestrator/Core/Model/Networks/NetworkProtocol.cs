@@ -50,7 +50,7 @@ public sealed record NetworkUpdate : ManagerMessage
     [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = []; // IDs of Kubernetes Services
 
     /// <summary>A <see cref="PortSet"/> of the published ports that bypass the host's input rules. Null means all of
-    /// them: the managers have not yet recorded which ports are in use.</summary>
+    /// them, in a view that was saved before the managers recorded which ports are in use.</summary>
     [Key(18)] public string? OpenPorts { get; init; }
 
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
@@ -259,8 +259,7 @@ public sealed record RoutedTask
     /// <summary>A starting replacement task. Nodes treat it as ready while they cannot reach a manager.</summary>
     [Key(16)] public bool IsTakingOver { get; init; }
 
-    /// <summary>Overrides of the port and protocol of the service's routes.</summary>
-    [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
+    // Key 17 is reserved.
 
     /// <summary>An old task whose replacement has not been ready long enough. HTTP proxies try it last.</summary>
     [Key(18)] public bool IsFallback { get; init; }

@@ -124,7 +124,7 @@ public sealed record NodeDescription
 }
 
 /// <summary>The features that a node's host supports or allows.</summary>
-/// <remarks>The bits of <see cref="VersionCapabilities.All"/> are reserved.</remarks>
+/// <remarks>The bits of 0x6FFF1E45 are reserved: older agents set them, and stored nodes have them.</remarks>
 [Flags]
 public enum AgentCapabilities
 {

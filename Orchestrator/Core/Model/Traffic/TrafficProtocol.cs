@@ -58,11 +58,6 @@ public sealed record AccessLogStreamRequest : StreamRequest
     /// <summary>The names of a stack's services; empty for all.</summary>
     [Key(8)] public ImmutableArray<string> Services { get; init; } = [];
 
-    /// <summary>Has a condition that a node of 0.6 ignores, which would then take the tail from other entries.
-    /// </summary>
-    [IgnoreMember]
-    public bool NeedsFiltering => Until is not null || Text.Length > 0 || !Services.IsEmpty;
-
     public bool Matches(AccessLogEntry entry) =>
         entry.Namespace == Namespace && (ServiceId.Length == 0 || entry.ServiceId == ServiceId)
         && !(entry.Time < Since) && !(entry.Time > Until)

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using Orchestrator.Control.Access;
-using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Access;
 
@@ -10,7 +9,7 @@ internal static class TlsPortChange
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ListenTimeout = TimeSpan.FromSeconds(20);
 
-    /// <exception cref="ApiException">the port is invalid or in use, or a manager is not upgraded yet</exception>
+    /// <exception cref="ApiException">the port is invalid or in use</exception>
     public static void Check(ApiContext api, ManagerContext manager, int port)
     {
         if (port is < 0 or > ushort.MaxValue)
@@ -18,7 +17,6 @@ internal static class TlsPortChange
         var state = manager.State.AllNamespaces;
         if (port == 0 || port == state.Access?.TlsPort)
             return;
-        ClusterFormat.RequireCurrent(manager);
         if (UserOf(state, (uint)port) is { } user)
             throw ApiException.Conflict($"{user} uses port {port}: choose another", ErrorCodes.InUse);
         if (!api.HasOwnTlsListener && port != api.TlsPort && BindError(port) is { } error)

@@ -4,7 +4,6 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
-using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Backups;
 
@@ -33,8 +32,6 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             run = WithDefaultCommand(planner, run, taskToClone);
         if (run.IsDump && source.Namespace != _ns) // as for a restore of the dump in its own namespace
             BackupAuthorization.Command(source.Manager, state.In(source.Namespace), source.Volume);
-        if (run.IsForced || source.Namespace != _ns)
-            ClusterFormat.RequireCurrent(manager);
         if (!RestorePlanner.NeedsTemporaryService(run, taskToClone))
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Upgrades;
-
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>A demoted manager deletes its log archive. A script may demote it right after adding its successor, so the
@@ -13,7 +11,7 @@ internal static class ArchiveHandover
     public static async Task WaitAsync(ManagerContext manager, Node demoted, bool isSelf, CancellationToken ct)
     {
         var state = manager.State;
-        if (manager.Archive is not { } archive || !demoted.IsReady || !state.AllowsNewFields()
+        if (manager.Archive is not { } archive || !demoted.IsReady
             || state.Nodes.Values.Count(node => node is { Spec.Role: NodeRole.Manager, IsReady: true }) < 2)
             return;
         var start = manager.Time.GetTimestamp();

@@ -14,10 +14,6 @@ internal static class IsolationAdmission
     {
         var stored = state.RevisionsOf(next.Id).Select(revision => revision.Spec);
         RequireAppliedKeys(state, next);
-        if (!state.AllowsNewFields() && NeedsUpgradedManagers(next.Spec) && !stored.Any(NeedsUpgradedManagers))
-            throw ApiException.Unavailable(
-                $"service {next.Spec.Name}: an older manager would ignore its runtime, socket mode or "
-                + $"{IsolationOptions.CloudMetadata.Label}: upgrade all managers first", ErrorCodes.UpgradeRequired);
         if (ContainerRuntimes.SandboxInPod(next.Spec) is { } sandbox
             && stored.All(spec => ContainerRuntimes.SandboxInPod(spec) is null))
             throw ApiException.Bad($"service {next.Spec.Name}: the runtime {sandbox} gives each container a kernel of "
@@ -46,14 +42,10 @@ internal static class IsolationAdmission
         var (spec, old) = (next.Spec, state.Service(next.Id));
         if (UnappliedKeys.Of(spec) is not [_, ..] keys)
             return;
-        // Until all managers are upgraded, a new service lacks the mark too.
-        if (old is null ? !spec.HasSafeDefaults && state.AllowsNewFields() : FirstDeployments.IsPending(state, old))
+        if (old is null ? !spec.HasSafeDefaults : FirstDeployments.IsPending(state, old))
             return;
         if (keys.Except(old is null ? [] : FirstDeployments.KeysOf(state, old)).ToList() is [_, ..] added)
             throw ApiException.Bad($"service {spec.Name} would run less isolated than its file says: " + string.Join(
                 "; ", added.Select(key => $"{key} cannot be applied: {UnappliedKeys.AdviceFor(key)}")));
     }
-
-    private static bool NeedsUpgradedManagers(ServiceSpec spec) => ContainerRuntimes.Of(spec).Any()
-        || DockerSockets.StatesInspect(spec) || IsolationOptions.CloudMetadata.Of(spec) == false;
 }

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Options;
-using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
@@ -23,16 +22,6 @@ internal static class ExecEntrypoint
         return request.Command.IsEmpty
             ? throw ApiException.Bad($"service {service.Name} has neither an entrypoint nor a command: specify one")
             : request;
-    }
-
-    /// <exception cref="ApiException">the node would run the command without the image's entrypoint</exception>
-    public static void RequireSupport(ExecStreamRequest request, Node? node)
-    {
-        if (request.EntrypointImage.Length > 0 && node?.Description is { } host
-            && UpgradeGate.IsOlder(host.DaemonVersion))
-            throw ApiException.Unavailable(
-                $"node {host.Hostname} runs swarmnet {host.DaemonVersion}, which cannot run the image's entrypoint: "
-                + "upgrade the node, or add --detach", ErrorCodes.UpgradeRequired);
     }
 
     private static bool RefersToVariable(string word) =>

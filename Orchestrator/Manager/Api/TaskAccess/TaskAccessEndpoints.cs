@@ -13,7 +13,6 @@ using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Tasks;
-using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
@@ -87,7 +86,6 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
             if (dto.WithEntrypoint)
                 request = ExecEntrypoint.AddTo(request, job.Source);
             var task = await job.StartAsync(ct);
-            ExecEntrypoint.RequireSupport(request, manager.State.Node(task.NodeId));
             return (task.NodeId!.Value, request with { TaskId = task.Id, ArchivedAs = job.ArchivedAs });
         }
     }
@@ -97,7 +95,6 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         var manager = RequireManager(http);
         var command =
             TaskAccessRequests.Detached(await RequestBody.ReadAsync(http, TaskAccessJson.Wire.ExecRequestDto));
-        ClusterFormat.RequireCurrent(manager); // an older manager would remove the job, which has no session
         await using var job = OneOffJob.Plan(manager, http.RouteText("id"), context.Node.Status.NodeId!.Value, command);
         var started = await job.StartDetachedAsync(http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created, started, TaskAccessJson.Wire.DetachedCommandDto);

@@ -80,7 +80,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         try
         {
             foreach (var (node, feed) in feeds)
-                feed.Start(archived.RestOf(node, request.NeedsFiltering ? request with { Tail = null } : request), ct);
+                feed.Start(archived.RestOf(node, request), ct);
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);

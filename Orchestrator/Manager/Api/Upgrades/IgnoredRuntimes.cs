@@ -52,7 +52,7 @@ internal static class IgnoredRuntimes
         var tasks = state.ActiveTasksOf(old.Id).Any() ? state.ActiveTasksOf(old.Id) : state.TasksOf(old.Id).Values;
         var nodes = tasks.Select(task => state.Node(task.NodeId)).OfType<Node>()
             .Where(node => NodeEligibility.Allows(node, spec)).ToList();
-        return state.AllowsNewFields() && ContainerRuntimes.SandboxInPod(spec) is null
+        return ContainerRuntimes.SandboxInPod(spec) is null
             && HostPermissions.OfRuntimes(spec, state).All(need => manager.Caller.Has(need.Permission))
             && ContainerRuntimes.Of(spec).All(name =>
                 IsolationAdmission.CanRun(state, spec, name) && nodes.TrueForAll(node => node.HasRuntime(name)));

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
@@ -22,7 +21,7 @@ internal static class MultiWriterWarnings
         var prefix = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
         var writer = isDeclared ? "task" : "database server";
-        var isNew = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? state.AllowsNewFields();
+        var isNew = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? true;
         var awaitsNode = SharedDatabases.AppliesTo(spec with { HasSafeDefaults = isNew })
             && DatabaseServers.KindOf(spec.Template.Container) is not (DatabaseKind.None or DatabaseKind.Redis);
         if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec) && !awaitsNode)

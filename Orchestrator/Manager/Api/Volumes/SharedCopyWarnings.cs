@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
@@ -47,10 +46,7 @@ internal static class SharedCopyWarnings
     /// <param name="state">before the spec is stored</param>
     public static bool SharesOneCopy(StateSnapshot state, ServiceSpec spec, Mount mount)
     {
-        spec = spec with
-        {
-            HasSafeDefaults = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? state.AllowsNewFields(),
-        };
+        spec = spec with { HasSafeDefaults = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? true };
         return ContainerOptions.IsSingleCopy(mount)
             ? VolumeFailover.Of(state, spec) == FailoverPolicy.Never
             : ReplicaSharing.IsDefault(state, spec, DefaultsAdmission.Expected(state, spec), mount);

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Access;
@@ -57,9 +56,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
             Digest = token.Digest(),
             ExpiresAt = now + lifetime,
             IsReadOnly = isReadOnly,
-            Creator = manager.State.AllowsNewFields()
-                ? RevisionOrigin.CreatorOfToken(manager, request.ClientLogin)
-                : "",
+            Creator = RevisionOrigin.CreatorOfToken(manager, request.ClientLogin),
         };
         await manager.CommitAsync(state =>
         {

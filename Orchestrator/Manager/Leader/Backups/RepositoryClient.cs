@@ -1,6 +1,4 @@
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Upgrades;
-using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
@@ -68,9 +66,9 @@ internal sealed class RepositoryClient(StateSnapshot state, string ns, NodeId no
         foreach (var password in PasswordsOf(repository).DefaultIfEmpty()) // without one, WithAccess gives the reason
         {
             request = WithAccess(request, repository, password);
-            result = await SendAsync(request, ct);
+            result = await send(request, ct);
             if (MayHaveLostKey(repository, request, result))
-                result = await SendAsync(request, ct);
+                result = await send(request, ct);
             if (!result.IsWrongPassword)
                 break;
         }
@@ -100,14 +98,6 @@ internal sealed class RepositoryClient(StateSnapshot state, string ns, NodeId no
         request.Operation == ResticOperation.List
         && result is { Error.Length: > 0, IsWrongPassword: false, IsRepositoryMissing: false }
         && PasswordsOf(repository).Length > 1 && !RepositoryPasswords.IsConfirmed(state, ns, repository, node);
-
-    private async Task<ResticResult> SendAsync(ResticStreamRequest request, CancellationToken ct)
-    {
-        if (state.Node(node)?.GuardsRepositories() == true)
-            return await send(request, ct);
-        var listing = request.RequiresRepository ? await send(AsOperation(request, ResticOperation.List), ct) : null;
-        return StoredMessages.WithFailureFlags(listing is { Error.Length: > 0 } ? listing : await send(request, ct));
-    }
 
     /// <param name="opened">the request whose password has opened the repository</param>
     /// <returns>an error; empty on success</returns>

@@ -1,5 +1,4 @@
 using Orchestrator.Core.Serialization;
-using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Manager.Leader.Traffic;
 
@@ -14,8 +13,8 @@ internal static class TrafficPoll
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalPerNode = TimeSpan.FromMilliseconds(10);
 
-    public static IEnumerable<Node> NodesOf(StateSnapshot state) => state.Nodes.Values.Where(node =>
-        node is { Description.Networking: not null, Status.HasLeft: false } && node.HasProxy());
+    public static IEnumerable<Node> NodesOf(StateSnapshot state) =>
+        state.Nodes.Values.Where(node => node is { Description.Networking: not null, Status.HasLeft: false });
 
     /// <summary>The pause between polls, which keeps a manager under 100 streams per second.</summary>
     public static TimeSpan Interval(StateSnapshot state) =>

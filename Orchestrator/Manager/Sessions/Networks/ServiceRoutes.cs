@@ -130,7 +130,7 @@ internal sealed record ServiceRoutes
         && left.HttpPort == right.HttpPort && left.Revision == right.Revision && left.IsSuspended == right.IsSuspended
         && left.IsDesired == right.IsDesired && left.Aliases.AsSpan().SequenceEqual(right.Aliases.AsSpan())
         && left.Addresses.AsSpan().SequenceEqual(right.Addresses.AsSpan())
-        && left.Ports.AsSpan().SequenceEqual(right.Ports.AsSpan()) && left.Targets.SequenceEqual(right.Targets);
+        && left.Ports.AsSpan().SequenceEqual(right.Ports.AsSpan());
 
     public bool IsSameAs(ServiceRoutes right) =>
         ReferenceEquals(Service, right.Service) && ReferenceEquals(Tasks, right.Tasks)

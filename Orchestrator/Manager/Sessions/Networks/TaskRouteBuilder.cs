@@ -1,7 +1,6 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 
@@ -65,7 +64,6 @@ internal sealed class TaskRouteBuilder(
     {
         var spec = state.SpecOf(task);
         var exposure = ExposureOf(task);
-        var (httpPort, targets) = HttpTargetsOf(task);
         return new RoutedTask
         {
             Id = task.Id,
@@ -79,8 +77,7 @@ internal sealed class TaskRouteBuilder(
             Subdomain = IdentityOptions.Subdomain.Of(spec),
             IsDesired = TaskRouting.ShouldRun(task), // DNS lists it if the service publishes unready addresses
             Revision = task.Revision,
-            HttpPort = httpPort,
-            Targets = targets,
+            HttpPort = HttpPortOf(task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any( // also on a network of another driver, such as a bridge
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
@@ -94,18 +91,12 @@ internal sealed class TaskRouteBuilder(
         };
     }
 
-    private (int InferredPort, ImmutableArray<RouteTarget> Targets) HttpTargetsOf(ServiceTask task)
+    private int HttpPortOf(ServiceTask task) => routing switch
     {
-        if (routing is null)
-            return (0, []);
-        if (routing.Revisions.IsEmpty)
-            return (TargetPorts.Infer(state, routing.Union, task), []);
-        var (own, union) = (routing.Union with { Spec = routing.SpecOf(task.Revision) }, routing.Union.Spec);
-        var port = TargetPorts.HasRouteWithoutPort(own.Spec)
-            ? TargetPorts.Infer(state, own, task)
-            : OlderProxies.InferredPortOf(union, own.Spec);
-        return (port, OlderProxies.TargetsOf(union, own.Spec, port));
-    }
+        null => 0,
+        { Revisions.IsEmpty: true } => TargetPorts.Infer(state, routing.Union, task),
+        _ => TargetPorts.Infer(state, routing.Union with { Spec = routing.SpecOf(task.Revision) }, task),
+    };
 
     private Exposure ExposureOf(ServiceTask task)
     {

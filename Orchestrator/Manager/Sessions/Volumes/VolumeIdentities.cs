@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Security;
 
@@ -44,7 +43,7 @@ internal static class VolumeIdentities
     {
         if (volume.Identity is not { } identity)
             return null;
-        if (identity.Owner is { } owner && !(state.AllowsNewFields() && ImageVolumes.IsOwnerOf(identity.Name, owner)))
+        if (identity.Owner is { } owner && !ImageVolumes.IsOwnerOf(identity.Name, owner))
             identity = identity with { Owner = null };
         var copyInState = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
         // Without a signature, a node can only add a stale copy, which no task mounts until a user chooses it.

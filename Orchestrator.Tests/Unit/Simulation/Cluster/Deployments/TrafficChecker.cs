@@ -71,12 +71,9 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
             if (RouteCoverage.Find(RoutingOf(http, task.Revision).Routes, route) is not { } own)
                 continue;
             var port = own.Port > 0 ? own.Port : routed.HttpPort;
-            // A proxy of the previous release reads the task's targets instead.
-            var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path))?.Port;
-            var olderPort = target ?? (route.Port > 0 ? route.Port : routed.HttpPort);
             SafetyViolation.Unless(
-                port == 0 || (port == Container.PortOf(state.SpecOf(task).Template) && olderPort == port), Rule,
-                () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}, or on {olderPort} through an older proxy");
+                port == 0 || port == Container.PortOf(state.SpecOf(task).Template), Rule,
+                () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}");
             if (port != route.Port)
                 effects.Add("old port kept");
         }

@@ -7,7 +7,6 @@ using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
-using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
@@ -33,7 +32,7 @@ internal sealed class UploadCheckEndpoint(ApiContext context)
         [
             .. from copy in state.CopiesOf(EngineNames.Of(manager.Namespace, name))
                where copy is { IsActive: true, IsCreated: true }
-               where state.Node(copy.NodeId) is { } node && OlderNodes.ChecksUploads(node)
+               where state.Node(copy.NodeId) is { IsOutdated: false }
                select copy,
         ];
         using var deadline = new Deadline(NodeTimeout, manager.Time, http.RequestAborted);

@@ -66,8 +66,10 @@ internal sealed class BackendProbe(TimeProvider time)
     private static async Task<bool> AcceptsAsync(
         ProxyService site, ProxyTask task, IPAddress? source, CancellationToken ct)
     {
-        var port = task.Targets.Select(target => target.Port).Concat(site.Http.Routes.Select(route => route.Port))
-            .Append(task.HttpPort).FirstOrDefault(number => number > 0);
+        var own = site.Http.Revisions.FirstOrDefault(revision => revision.Revision == task.Revision)
+            ?? site.Http.Revisions.FirstOrDefault();
+        var port = (own?.Routes ?? site.Http.Routes).Select(route => route.Port).Append(task.HttpPort)
+            .FirstOrDefault(number => number > 0);
         if (port == 0 || task.IsSuspended)
             return true; // the task has no known port or is suspended, so a refused connection would prove nothing
         try

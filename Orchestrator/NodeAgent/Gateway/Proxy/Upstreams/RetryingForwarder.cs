@@ -144,9 +144,6 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
 
     private static string OriginOf(Backend backend, Exchange exchange)
     {
-        foreach (var target in exchange.Revisions is null ? backend.Spec.Targets : [])
-            if (exchange.Route?.Spec is { } route && route.Host == target.Host && route.Path == target.Path)
-                return backend.OriginOf(target.Port, target.UsesTls);
         var port = exchange.Port > 0 ? exchange.Port : backend.Spec.HttpPort;
         return backend.OriginOf(port, exchange.BackendRoute is { Policy.UsesBackendTls: true });
     }
