@@ -2,14 +2,14 @@
 # Tests `swarmnet machine` against two fresh Debian machines with systemd and sshd (lab-boot), whose packages
 # come from a local repository. Needs root on Debian, x86-64.
 #
-#   try-machine-commands.sh NEW [RELEASED]   self-contained binaries; default: dab402b from build-releases.sh
+#   try-machine-commands.sh NEW [RELEASED]   self-contained binaries; default: c17cfde from build-releases.sh
 #
 # CLIENT names another program for the commands, which then install NEW with --binary. KEEP=1 leaves the lab running.
 set -euo pipefail
 new=$(realpath -e "${1:?usage: try-machine-commands.sh NEW [RELEASED]}")
 old=${2:+$(realpath -e "$2")}
 cd "$(dirname "$0")/../.."
-released=dab402b client=${CLIENT:-$new} password='two words $"'
+released=c17cfde client=${CLIENT:-$new} password='two words $"'
 old=${old:-$PWD/artifacts/released/$released/swarmnet}
 export LAB_ID=${LAB_ID:-mach} LAB_NET=10.99.0
 export LAB=/tmp/lab-$LAB_ID
@@ -112,7 +112,7 @@ install_release() { # host1 from its Debian package, and host2 with its script
   sed 's:/usr/local/bin/:/usr/bin/:; 1i # released unit' "$source/scripts/systemd/swarmnet.service" \
     >"$package/lib/systemd/system/swarmnet.service"
   install "$source"/scripts/packaging/debian/{pre,post}{inst,rm} "$package/DEBIAN"
-  sed 's/@VERSION@/0.6.0/; s/@ARCH@/amd64/; s/@SIZE@/1/' "$source/scripts/packaging/debian/control" \
+  sed 's/@VERSION@/0.7.0/; s/@ARCH@/amd64/; s/@SIZE@/1/' "$source/scripts/packaging/debian/control" \
     >"$package/DEBIAN/control"
   dpkg-deb -Znone --build "$package" "$LAB/1/root/root/swarmnet.deb" >/dev/null
   on 1 dpkg -i /root/swarmnet.deb

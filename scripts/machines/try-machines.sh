@@ -10,7 +10,7 @@ set -euo pipefail
 new=${1:+$(realpath -e "$1")}
 old=${2:+$(realpath -e "$2")}
 cd "$(dirname "$0")/../.."
-released=dab402b
+released=c17cfde
 # shellcheck source=scripts/machines/vm-steps.sh
 source scripts/machines/vm-steps.sh
 

@@ -11,19 +11,20 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+previous=c17cfde outdated=dab402b
+
 # A release keeps its own runtime and language version, and today's SDK builds it.
 extract() { # extract COMMIT FOLDER
   mkdir -p "$2"
   git archive "$1" | tar x -C "$2"
   cp global.json "$2"
-  echo -p:LangVersion=14 >"$2/Directory.Build.rsp"
+  [[ $1 != "$outdated" ]] || echo -p:LangVersion=14 -p:RunAnalyzers=false >"$2/Directory.Build.rsp"
 }
 
-releases=(dab402b)
 if [[ ${1:-} == --native ]]; then
-  binary=$cache/${releases[0]}-native
+  binary=$cache/$previous-native
   if [[ ! -x $binary ]]; then
-    extract "${releases[0]}" "$work"
+    extract $previous "$work"
     "$work/scripts/publish.sh" >&2
     install -D "$work/artifacts/swarmnet/swarmnet" "$binary.$$"
     mv "$binary.$$" "$binary"
@@ -31,19 +32,20 @@ if [[ ${1:-} == --native ]]; then
   echo "$binary"
   exit
 fi
-# Only a long test runs the old release, whose cluster is stopped for the upgrade.
-[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(e38a8a5)
+releases=("$previous")
+# Only a long test runs the outdated release, whose cluster is stopped for the upgrade.
+[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=("$outdated")
 for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }
     echo "building the released version $commit"
     extract "$commit" "$work/$commit"
-    project=$work/$commit/Orchestrator
-    [[ ! -d $project/Executable ]] || project+=/Executable # since version 0.4
-    # A native or trimmed build would take longer than the tests that run it. ReadyToRun shortens each start of the
-    # client, which the compatibility test starts hundreds of times.
-    dotnet publish "$project" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
-      -p:RunAnalyzers=false -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=true \
+    # A native or trimmed build would take longer than the tests that run it. ReadyToRun shortens each start of a
+    # daemon or client. The compiler's settings are those of build.sh.
+    DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 DOTNET_gcServer=0 DOTNET_GCgen0size=10000000 \
+      DOTNET_EnableWriteXorExecute=0 \
+      dotnet publish "$work/$commit/Orchestrator/Executable" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
+      -p:DebugType=none -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=true \
       -p:PublishReadyToRunComposite=false
     # The rename keeps a partial copy from other clones.
     install -D "$work/$commit/out/swarmnet" "$cache/$commit.$$"

@@ -83,7 +83,7 @@ internal sealed class DatabaseServerTests : ManualTests
         await AwaitDataAsync(server);
     }
 
-    /// <summary>Restores a dump of the previous release's preset over damaged data.</summary>
+    /// <summary>Restores a dump of version 0.6's preset over damaged data.</summary>
     private async Task RestoreReleasedDumpAsync(DatabaseServer server, string preset)
     {
         var words = ReleasedDumps.Of(preset)["Command"]!.AsArray().Select(word => word!.GetValue<string>());

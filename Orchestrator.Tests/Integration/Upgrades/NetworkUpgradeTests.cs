@@ -40,11 +40,11 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
     [Test]
     public async Task Tasks_and_clients_reach_every_service_at_each_step_of_an_upgrade()
     {
-        // The previous release bypasses these rules, and the upgrade must not close a port.
+        // Open ports bypass these rules, and the upgrade must not close one.
+        await _cluster.MustAsync("update --open-ports 8601-8603");
         foreach (var host in Hosts)
             await OnHostAsync(host, "iptables -A INPUT -i eth0 -p tcp --dport 8600:8699 -j REJECT");
         await WaitForAllPathsAsync("before the upgrade");
-        var tasks = await TasksAsync();
         if (encrypts)
             await CountUnencryptedPacketsAsync();
 
@@ -52,7 +52,8 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
         await WaitForAllPathsAsync("with an old manager and an upgraded worker");
         await UpgradeUnderLoadAsync(1);
         await WaitForAllPathsAsync("with an upgraded manager and an old worker");
-        Assert.That((await TasksAsync()).Select(task => task.Pid), Is.EqualTo(tasks.Select(task => task.Pid)));
+        if (runtime == "docker")
+            await UseOldWorkerAsync(3);
 
         // Old and upgraded nodes must learn each other's new task addresses from the upgraded manager.
         await _cluster.MustAsync("service update --force --update-monitor 1s web2");
@@ -69,6 +70,19 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
         await Eventually.Get(
             "a closed port", () => Lab.Client.AskAsync(Lab.Address(2), PortOf(1)), response => !response.StartsWith("web", StringComparison.Ordinal));
         Assert.That(await Lab.Client.AskAsync(Lab.Address6(2), PortOf(1)), Does.StartWith("web"));
+    }
+
+    /// <summary>The upgraded manager must not treat a feature of the previous release as missing.</summary>
+    private async Task UseOldWorkerAsync(int host)
+    {
+        // Such a task needs a node that filters its network and its socket.
+        await _cluster.MustAsync("namespace create team");
+        await _cluster.MustAsync(
+            $"-n team service create -d --no-resolve-image --name monitor --constraint node.hostname==host{host} "
+            + "--mount type=bind,source=/var/run/docker.sock,target=/var/run/docker.sock,readonly nginx:latest");
+        var output = await _cluster.MustAsync($"exec --new --with-entrypoint web{host} echo attached");
+        Assert.That(output.Output.Trim(), Is.EqualTo("attached"));
+        await _cluster.WaitOutputAsync("-n team service ls", "1/1");
     }
 
     /// <summary>Hosts count the VXLAN packets that leave unencrypted.</summary>
@@ -97,11 +111,12 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
 
     private async Task UpgradeUnderLoadAsync(int host)
     {
+        var tasks = await TasksAsync();
         var virtualAddresses = await Task.WhenAll(Hosts.Select(other => _cluster.VirtualAddressAsync($"web{other}", "app")));
         await using var outside = SteadyLoad.Start(
             Lab.Client, Hosts.SelectMany(entry => Hosts.Select(other => Lab.At(entry, PortOf(other)))), 30);
         await using var inside = SteadyLoad.Start(
-            (await TasksAsync())[host - 1].Network(),
+            tasks[host - 1].Network(),
             virtualAddresses.Select(address => new IPEndPoint(IPAddress.Parse(address), 80)), 15);
 
         var daemon = _cluster.Daemon(host);
@@ -113,6 +128,8 @@ internal sealed class NetworkUpgradeTests(string runtime, bool encrypts)
 
         Assert.That((await outside.EndAsync()).Failures, Is.Empty, $"clients, during the upgrade of host{host}");
         Assert.That((await inside.EndAsync()).Failures, Is.Empty, $"the task on host{host}, during its upgrade");
+        Assert.That((await TasksAsync()).Select(task => (task.Id, task.Pid)),
+            Is.EqualTo(tasks.Select(task => (task.Id, task.Pid))), $"the upgrade of host{host} restarts no task");
     }
 
     private async Task WaitForAllPathsAsync(string stage) => await Eventually.Get(

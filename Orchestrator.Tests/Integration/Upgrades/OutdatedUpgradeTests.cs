@@ -129,7 +129,8 @@ internal sealed class OutdatedUpgradeTests
     }
 
     private static bool NamesOutdatedWorker(string report) => report.Split('\n').Any(line =>
-        line.Contains($"host{Worker}", StringComparison.Ordinal) && line.Contains("swarmnet 0.2", StringComparison.Ordinal));
+        line.Contains($"host{Worker}", StringComparison.Ordinal)
+        && line.Contains("swarmnet 0.6", StringComparison.Ordinal));
 
     private async Task<string> DoctorAsync()
     {

@@ -5,7 +5,7 @@ using Orchestrator.Tests.Support.Upgrades;
 namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>Upgrades three managers host by host, with a domain, a pod, an image's volume and backups. The volumes are on host3.</summary>
-[Category("Lab"), NonParallelizable]
+[Category("Lab"), Category("Long"), NonParallelizable]
 internal sealed class ProductionUpgradeTests
 {
     private const string Domain = "site.lab.test";
@@ -68,7 +68,6 @@ internal sealed class ProductionUpgradeTests
         Assert.That(await _cluster.AllContainersAsync(), Is.EqualTo(containers), "an upgrade restarts no container");
         Assert.That(await RunningTasksAsync(), Is.EquivalentTo(tasks), "an upgrade replaces no task");
 
-        await Eventually.Get("the adoption of the image's volume", () => RunAsync("volume", "ls", "-q"), names => names.Contains("cache.data-1"));
         await RunAsync("service", "update", "--force", "--update-monitor", "1s", "cache");
         Assert.That(await RunAsync("exec", "cache", "cat", "/data/row"), Is.EqualTo("saved"));
 

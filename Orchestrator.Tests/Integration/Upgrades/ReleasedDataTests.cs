@@ -1,6 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Core.LogArchive;
 using Orchestrator.Core.Security;
+using Orchestrator.Manager.LogArchive;
 using Orchestrator.Tests.Integration.Chaos;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
@@ -9,7 +12,7 @@ namespace Orchestrator.Tests.Integration.Upgrades;
 /// <param name="commit">names the folder of the data</param>
 /// <param name="minor">the release is version 0.MINOR</param>
 [TestFixture("34b414c", 1), TestFixture("e38a8a5", 2), TestFixture("869349d", 3)]
-[TestFixture("a9e4400", 4), TestFixture("ed24a97", 5), TestFixture("dab402b", 6)]
+[TestFixture("a9e4400", 4), TestFixture("ed24a97", 5), TestFixture("dab402b", 6), TestFixture("c17cfde", 7)]
 internal sealed class ReleasedDataTests(string commit, int minor)
 {
     private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", commit);
@@ -47,6 +50,8 @@ internal sealed class ReleasedDataTests(string commit, int minor)
     public async Task Its_data_directory_opens_and_its_services_run_again()
     {
         await ExtractAsync();
+        if (minor >= 7)
+            await CheckLogArchiveAsync();
         var stored = Path.Combine(_daemon.DataDirectory, "node.json");
         await File.WriteAllTextAsync(stored, (await File.ReadAllTextAsync(stored)).Replace(":25377", ":0"));
         await _daemon.StartAgainAsync();
@@ -60,7 +65,12 @@ internal sealed class ReleasedDataTests(string commit, int minor)
         if (HasFacts)
             await CheckNodeDataAsync();
         if (minor >= 6)
-            await CheckOneShotAsync();
+            await CheckOneShotAsync("ledger_migrate", "ledger_app", "ledger_book");
+        if (minor >= 7)
+        {
+            await CheckOneShotAsync("setup_step", "setup_app", "setup_steps");
+            await CheckSharedVolumeAsync();
+        }
         (await _daemon.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = 4)).Succeeded();
         await _daemon.Api.WaitRunningAsync("web", 4);
         await CheckSecretsAsync();
@@ -121,6 +131,8 @@ internal sealed class ReleasedDataTests(string commit, int minor)
                 tasks => tasks.Output.Contains("no suitable node", StringComparison.Ordinal));
         if (minor >= 6)
             await CheckClaimAndStackAsync();
+        if (minor >= 7)
+            await CheckSetupStepAndPathsAsync();
     }
 
     private async Task CheckClaimAndStackAsync()
@@ -132,14 +144,47 @@ internal sealed class ReleasedDataTests(string commit, int minor)
             Is.EqualTo(new[] { "complete" }));
     }
 
-    /// <summary>The dependent starts again, and its completed one-shot does not.</summary>
-    private async Task CheckOneShotAsync()
+    private async Task CheckSetupStepAndPathsAsync()
     {
-        await Eventually.Get("the one-shot's dependent", () => _daemon.SwarmnetAsync("exec", "ledger_app", "true"),
+        var step = await _daemon.Api.ReadAsync("/services/setup_step");
+        Assert.That((string?)step["OneShot"]?["State"], Is.EqualTo("completed"));
+        foreach (var (service, path) in new[] { ("bound", "srv"), ("site_app", "site/data") })
+        {
+            // Only a bound path is refused in this way.
+            var reset = await _daemon.SwarmnetAsync("volume", "reset", $"/tmp/swarmnet-release/{path}");
+            Assert.That(reset.Errors, Does.Contain($"belongs to service {service}:"));
+        }
+    }
+
+    /// <summary>The application starts again, and the completed one-shot of its stack does not.</summary>
+    private async Task CheckOneShotAsync(string oneShot, string application, string volume)
+    {
+        await Eventually.Get($"a task of {application}", () => _daemon.SwarmnetAsync("exec", application, "true"),
             result => result.ExitCode == 0);
-        var runs = Directory.GetFiles(Path.Combine(_daemon.DataDirectory, "volumes"), "runs", SearchOption.AllDirectories);
-        Assert.That(await File.ReadAllLinesAsync(runs.Single()), Is.EqualTo(new[] { "ran" }));
-        Assert.That(await _daemon.Api.TasksAsync("ledger_migrate"), Has.Length.EqualTo(1));
+        var runs = Path.Combine(_daemon.DataDirectory, "volumes", volume, "_data", "runs");
+        Assert.That(await File.ReadAllLinesAsync(runs), Is.EqualTo(new[] { "ran" }));
+        Assert.That(await _daemon.Api.TasksAsync(oneShot), Has.Length.EqualTo(1));
+    }
+
+    private async Task CheckSharedVolumeAsync()
+    {
+        await _daemon.Api.WaitRunningAsync("setup_app", 2);
+        var copy = (await _daemon.Api.ReadAsync("/swarmnet/v1/volumes/setup_steps"))["Copies"]!.AsArray().Single()!;
+        Assert.That((bool?)copy["PerNode"], Is.False);
+        Assert.That(copy["UsedBy"]!.AsArray().GetValues<string>(), Is.EquivalentTo(["setup_app.1", "setup_app.2"]));
+    }
+
+    /// <summary>Reads the files without a daemon, which deletes the lines once their retention has passed.</summary>
+    private async Task CheckLogArchiveAsync()
+    {
+        var files = new ArchiveDirectory(Path.Combine(_daemon.DataDirectory, "log-archive"), DiskEncryption.None);
+        files.Load(damaged: path => Assert.Fail($"{path} cannot be read whole"));
+        using var archive = new ArchiveStore(files, "reader", TimeProvider.System, NullLogger.Instance);
+        var view = await ArchiveView.OpenAsync(archive, group => group.Name == "setup_step", default);
+        var lines = view.ReadAsync(new ArchiveQuery(view.Groups), default)
+            .Where(found => found.Record.Kind == RecordKind.Stdout)
+            .Select(found => Encoding.UTF8.GetString(found.Record.Content.Span));
+        Assert.That(await lines.ToListAsync(), Is.EqualTo(["archived-line\n"]));
     }
 
     private async Task CheckFactsAsync()

@@ -39,6 +39,7 @@ internal sealed class UpgradeTests
         await TestContext.Out.WriteLineAsync($"in the order {string.Join(' ', order.Select(NameOf))}");
         await _managers[0].Api.CreateAsync(ServiceSpecs.Web("web", 4));
         var before = await RunningAsync();
+        List<string> removedJobs = [await RunDetachedAsync(_released, _managers[0])];
         var history = new History($"upgrade{seed}");
         foreach (var turns in history.Turns)
             await _managers[0].Api.CreateAsync(Registers.First(turns.Name));
@@ -49,7 +50,13 @@ internal sealed class UpgradeTests
             {
                 await history.ProgressAsync(20, $"{NameOf(host)} is next");
                 if (IsLastOld(host))
+                {
                     await MeetNewerLeaderAsync(host, history);
+                    removedJobs.AddRange(await Task.WhenAll(
+                        RunDetachedAsync(Programs.Swarmnet, host),
+                        RunDetachedAsync(_released, _managers.First(manager => manager != host))));
+                    await ReadArchiveOnEveryManagerAsync(removedJobs);
+                }
                 await RestartAsync(host, Programs.Swarmnet, chance);
                 if (Old().Length == 1)
                     await StepBackAsync(host, chance);
@@ -60,18 +67,17 @@ internal sealed class UpgradeTests
             await load.StopAsync();
         }
         Assert.That(await RunningAsync(), Is.EquivalentTo(before), "tasks notice nothing");
+        await ReadArchiveOnEveryManagerAsync(removedJobs);
         await CheckAsync(history);
     }
 
     [Test]
-    public async Task A_host_of_the_previous_release_joins_a_newer_cluster_only_as_a_worker_and_runs_tasks()
+    public async Task A_host_of_the_previous_release_joins_a_newer_cluster_and_runs_tasks()
     {
         await using var manager = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "new1" });
         var address = await manager.InitAsync(spec: SlowHeartbeats());
         var tokens = (await manager.Api.ReadAsync("/swarm"))["JoinTokens"]!;
         await using var old = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "old1", Program = _released });
-        var refused = await old.JoinWithRetriesAsync((string)tokens["Manager"]!, address);
-        Assert.That(refused.Errors, Does.Contain("cannot read their data: install the leader's version"));
         (await old.JoinWithRetriesAsync((string)tokens["Worker"]!, address)).Succeeded();
         await manager.WaitReachableAsync(1);
         // A join returns before the node has its session.
@@ -103,6 +109,25 @@ internal sealed class UpgradeTests
                 () => manager.Api.GetAsync("/services/web/logs?stdout=1&stderr=1"),
                 answer => answer.Body.Split("listening").Length == 5);
     }
+
+    /// <returns>the name of the command's job, which is removed, so that only the log archive has its output</returns>
+    private static async Task<string> RunDetachedAsync(string client, DaemonProcess manager)
+    {
+        var job = await RunAsync("exec", "--new", "--detach", "web", "echo", "detached");
+        await RunAsync("service", "wait", job);
+        await RunAsync("service", "rm", job);
+        return job;
+
+        async Task<string> RunAsync(params string[] arguments) =>
+            (await Programs.RunAsync(client, ["--host", $"unix://{manager.Socket}", .. arguments])).Succeeded();
+    }
+
+    private Task<ProgramResult[]> ReadArchiveOnEveryManagerAsync(List<string> jobs) => Task.WhenAll(
+        from manager in _managers
+        from job in jobs
+        select Eventually.Get($"the archived output of {job} at {NameOf(manager)}",
+            () => manager.SwarmnetAsync("service", "logs", "--raw", "--since", "1h", job),
+            logs => logs.Output == "detached\n"));
 
     private async Task StartAsync(int managers, int workers)
     {

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Support.Upgrades;
 
-/// <summary>The dump presets of the previous release.</summary>
+/// <summary>The dump presets of version 0.6, whose stored policies have commands instead of names.</summary>
 internal static class ReleasedDumps
 {
     /// <returns>the fields <c>Command</c> and <c>RestoreCommand</c>, as that release's client sends them</returns>

@@ -5,11 +5,11 @@ namespace Orchestrator.Tests.Support.Upgrades;
 /// <summary>The binary of a released version, as <c>scripts/testing/build-releases.sh</c> builds it.</summary>
 internal static class ReleasedVersion
 {
-    /// <summary>Version 0.6, which runs beside the current build.</summary>
-    public const string Previous = "dab402b";
+    /// <summary>Version 0.7, which runs beside the current build.</summary>
+    public const string Previous = "c17cfde";
 
-    /// <summary>Version 0.2, whose managers must all be stopped for an upgrade. Only long tests may run it.</summary>
-    public const string Outdated = "e38a8a5";
+    /// <summary>Version 0.6, whose managers must all be stopped for an upgrade. Only long tests may run it.</summary>
+    public const string Outdated = "dab402b";
 
     /// <summary>Skips the test if the binary has not been built.</summary>
     public static string Require(string commit)
