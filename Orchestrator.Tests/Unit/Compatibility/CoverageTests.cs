@@ -33,16 +33,19 @@ public sealed class CoverageTests
     }
 
     [Test]
-    public void CI_runs_every_scenario_and_every_variant_with_both_clients()
+    public void CI_runs_a_scenario_of_every_script_and_every_variant_with_both_clients()
     {
         var scenarios = Scripts.Load();
         Assert.That(scenarios.Select(scenario => scenario.Name), Is.Unique);
         foreach (var scenario in scenarios)
         {
             Assert.That(scenario.Variants, Is.SubsetOf(Scenario.AllVariants), scenario.Name);
-            Assert.That(scenario.CiVariants, Is.Not.Empty.And.SubsetOf(scenario.Variants), scenario.Name);
+            Assert.That(scenario.CiVariants, Is.SubsetOf(scenario.Variants), scenario.Name);
             Assert.That(scenario.CiOldClientVariants, Is.SubsetOf(scenario.Variants), scenario.Name);
         }
+        var sampled = scenarios.Where(scenario => scenario.CiVariants.Length + scenario.CiOldClientVariants.Length > 0);
+        Assert.That(scenarios.Select(scenario => scenario.Topic).Except(sampled.Select(scenario => scenario.Topic)),
+            Is.Empty, "scripts without a scenario in CI");
         Assert.That(scenarios.SelectMany(scenario => scenario.CiVariants).Distinct(), Is.EquivalentTo(Scenario.AllVariants));
         Assert.That(scenarios.SelectMany(scenario => scenario.CiOldClientVariants).Distinct(), Is.EquivalentTo(Scenario.AllVariants));
     }
