@@ -42,9 +42,12 @@ internal sealed class ControlPlane(int seed = 1)
 
     public void Advance(TimeSpan by) => Now += by;
 
+    /// <summary>If set, the format of every entry, as in the log of an older release.</summary>
+    public int? Format { get; set; }
+
     public Applied Propose(Transaction transaction)
     {
-        var bytes = RecordSerializer.Serialize(transaction);
+        var bytes = RecordSerializer.Serialize(transaction with { Format = Format ?? transaction.Format });
         Log.Add(bytes);
         return Store.Apply(++index, bytes);
     }

@@ -75,7 +75,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         context.Response.Headers.Server = Server;
         if ($"{context.Request.Method} {context.Request.Path}" == Features && !routes.ContainsKey(Features))
         {
-            await context.Response.WriteAsync("""{"Pods":true,"Format":19,"ClusterFormat":19,"Index":1}""");
+            await context.Response.WriteAsync("""{"Pods":true,"Format":20,"ClusterFormat":20,"Index":1}""");
             return;
         }
         using var reader = new StreamReader(context.Request.Body);

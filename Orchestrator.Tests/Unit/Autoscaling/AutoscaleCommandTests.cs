@@ -38,7 +38,7 @@ public sealed class AutoscaleCommandTests
 
     [TestCase("--limit-cpu 0.5 --autoscale max=3,cpu=0.5", "never scales up")]
     [TestCase("--autoscale max=3,query=5 --autoscale-query up", "--prometheus-url")]
-    [TestCase("--autoscale max=3,cpu=1 --mount source=data,target=/data", "For one volume per replica")]
+    [TestCase("--autoscale max=3,cpu=1 --label swarmnet.semantics=swarm --mount source=data,target=/data", "For one volume per replica")]
     public async Task A_doubtful_policy_gets_a_warning(string flags, string warning) =>
         Assert.That((await _cluster.RunAsync($"{Create} {flags} app")).Error, Does.Contain(warning));
 

@@ -190,7 +190,7 @@ internal sealed class FailoverTests
     }
 
     private static Task SucceedAsync(HttpContext http) =>
-        http.Response.WriteAsync(http.Request.Path == Features ? """{"ClusterFormat":19}""" : "[]");
+        http.Response.WriteAsync(http.Request.Path == Features ? """{"ClusterFormat":20}""" : "[]");
 
     private static async Task FailAsync(HttpContext http, string fault)
     {

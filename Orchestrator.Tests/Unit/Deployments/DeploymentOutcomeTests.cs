@@ -615,7 +615,7 @@ public sealed class DeploymentOutcomeTests
         await DeployAsync(Site("web", "web:2", "a.test/v2=80", $"{GatewayOptions.StripPrefix.Label}: 'true'", action));
         Run(60);
         Assert.That(GatewayOptions.Domains.Of(Served("web")).Select(route => route.Path), Has.Member("/app"));
-        Assert.That(GatewayOptions.StripPrefix.Of(Served("web")), Is.False);
+        Assert.That(GatewayOptions.StripPrefix.Of(ServedByRunningTask("web")), Is.False);
     }
 
     [Test]
@@ -719,7 +719,7 @@ public sealed class DeploymentOutcomeTests
         await DeployAsync(Site("web", "web:2", "a.test=80", $"swarmnet.domain.redirect: www.a.test, {RouteOptions.RequestHeaders.Label}: 'Host: inner'", action));
         Run(60);
         Assert.That(GatewayOptions.Domains.Of(Served("web")).Select(route => route.Host), Is.EqualTo(["www.a.test"]));
-        Assert.That(RouteOptions.RequestHeaders.IsSet(Served("web")), Is.False);
+        Assert.That(RouteOptions.RequestHeaders.IsSet(ServedByRunningTask("web")), Is.False);
     }
 
     [Test]
@@ -846,6 +846,9 @@ public sealed class DeploymentOutcomeTests
         $"{name}: {{image: '{image}', deploy: {{update_config: {{failure_action: {action}}}, labels: {{swarmnet.domain: '{domains}', {labels}}}}}}}";
 
     private ServiceSpec Served(string name) => new BackendRouting(Plane.State, State.Service(_commands.IdOf(name))!).Union.Spec;
+
+    private ServiceSpec ServedByRunningTask(string name) => new BackendRouting(Plane.State, State.Service(_commands.IdOf(name))!)
+        .SpecOf(Plane.Running(_commands.IdOf(name)).Min(task => task.Revision));
 
     private async Task StartSecondMigrationAsync()
     {

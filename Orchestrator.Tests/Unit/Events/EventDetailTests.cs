@@ -103,12 +103,11 @@ public sealed class EventDetailTests
         Assert.That(Events("node"), Is.EqualTo(["update"]));
         Assert.That(Events("service")[0], Is.EqualTo("update updatestate.new=updating"));
         Assert.That(Events("task"), Has.Member("shutdown node=n1 service=web"));
-        Assert.That(_plane.State.TasksOf(_web).Values.Select(task => task.StopCause), Has.All.EqualTo(StopCause.Unknown));
     }
 
     private void Start(int format = Formats.Current)
     {
-        _plane.Propose(new Transaction { Format = format });
+        _plane.Format = format;
         _plane.AddNode("n1");
         _web = _plane.AddService("web", 1);
         _plane.Converge();

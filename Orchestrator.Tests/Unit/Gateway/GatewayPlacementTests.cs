@@ -95,7 +95,7 @@ internal sealed class GatewayPlacementTests : RouteFixture
     public async Task An_outdated_node_must_be_upgraded_or_excluded()
     {
         await Host.ApplyAsync(Change.Update(ControlPlane.Outdated(Host.State.Node(FakeNode.Id)!)));
-        Assert.That((await RunAsync(OtherPorts)).Error, Does.Contain("node manager1 runs swarmnet 0.5.0"));
+        Assert.That((await RunAsync(OtherPorts)).Error, Does.Contain("node manager1 runs swarmnet 0.6.0"));
         await SucceedAsync($"{OtherPorts} --constraint-add node.hostname!=manager1");
     }
 

@@ -102,7 +102,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 
     public string StagedVersion { get; set; } = "0.8.0";
 
-    public int ClusterFormat { get; set; } = 19;
+    public int ClusterFormat { get; set; } = 20;
 
     public bool Autolock { get; set; }
 

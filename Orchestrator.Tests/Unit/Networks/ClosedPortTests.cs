@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Support.CommandLine;
@@ -91,11 +90,6 @@ public sealed class ClosedPortTests
         await RunAsync("service create -d --no-resolve-image --name web --domain shop.test -p 8080:80 "
             + "-p mode=host,published=53,target=53,protocol=udp -p mode=host,host_ip=127.0.0.1,published=5432,target=5432 app");
         Assert.That(SentTo("node2", _host.State), Is.Empty, "a new cluster");
-        var older = new StateStore();
-        older.ReadSnapshot(_host.State.Index,
-            RecordSerializer.Serialize(SerializedState.Of(_host.State) with { Format = OlderState.OfVersion06 }))();
-        Assert.That(SentTo("node2", older.Current), Is.Null, "all ports stay open until they are recorded");
-
         await _host.ApplyAsync([.. OlderState.MigrationFrom(OlderState.OfVersion06, _host.State, default).Changes]);
         Assert.That(FirewallAdvice.Findings(_host.State), Is.Empty);
         await RunAsync("service rm web");

@@ -82,7 +82,7 @@ public sealed class NetworkPolicyCommandTests
     public async Task A_policy_is_refused_while_a_node_would_ignore_it([Values("--allow-from web", "--bandwidth-out 1mbit")] string flags)
     {
         await _host.ApplyAsync(Change.Update(ControlPlane.Outdated(_host.State.Node(FakeNode.Id)!)));
-        Assert.That((await RunAsync($"{Create} db --network back {flags} app")).Error, Does.Contain("node manager1 runs swarmnet 0.5.0"));
+        Assert.That((await RunAsync($"{Create} db --network back {flags} app")).Error, Does.Contain("node manager1 runs swarmnet 0.6.0"));
     }
 
     [Test]

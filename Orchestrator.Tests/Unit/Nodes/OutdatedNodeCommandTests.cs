@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.Nodes;
 /// <summary>The changes that wait for an outdated node, and the commands that report such a node.</summary>
 internal sealed class OutdatedNodeCommandTests : RouteFixture
 {
-    private const string Refusal = "must wait, because node old runs swarmnet 0.5.0";
+    private const string Refusal = "must wait, because node old runs swarmnet 0.6.0";
 
     [TestCase("--network back --allow-from api")]
     [TestCase("--domain a.test --domain-allow-ip 192.0.2.0/24")]
@@ -100,8 +100,8 @@ internal sealed class OutdatedNodeCommandTests : RouteFixture
         Assert.That(service.Out, Does.Contain("swarmnet is outdated on 1 node"));
         Assert.That(
             (await Host.GetAsync("/swarmnet/v1/problems")).Body,
-            Does.Contain("node old runs swarmnet 0.5.0, which is outdated").And.Contain("install this version of swarmnet on that host"));
-        Assert.That((await RunAsync("doctor")).Out, Does.Contain("node old runs swarmnet 0.5.0, which is outdated"));
+            Does.Contain("node old runs swarmnet 0.6.0, which is outdated").And.Contain("install this version of swarmnet on that host"));
+        Assert.That((await RunAsync("doctor")).Out, Does.Contain("node old runs swarmnet 0.6.0, which is outdated"));
     }
 
     private Task AddOutdatedNodeAsync(NodeState state = NodeState.Ready)

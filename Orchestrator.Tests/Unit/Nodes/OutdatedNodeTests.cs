@@ -79,11 +79,11 @@ internal sealed class OutdatedNodeTests
 
         _cluster.Update(id);
 
-        Assert.That(_cluster.ReasonOf(id), Does.Contain("runs swarmnet 0.5.0, which is outdated").And.Contain("install this version"));
+        Assert.That(_cluster.ReasonOf(id), Does.Contain("runs swarmnet 0.6.0, which is outdated").And.Contain("install this version"));
         Assert.That(_cluster.ReasonOf(id), Does.Not.Contain("volume move").And.Not.Contain("volume reset"));
     }
 
-    [TestCase(true, "node a runs swarmnet 0.5.0"), TestCase(false, "node a accepts no new tasks")]
+    [TestCase(true, "node a runs swarmnet 0.6.0"), TestCase(false, "node a accepts no new tasks")]
     public void The_update_of_a_global_service_names_the_node_that_keeps_the_old_task(bool isOutdated, string reason)
     {
         var id = Plane.AddService("agent", 0, Global);

@@ -140,10 +140,11 @@ public sealed class TrafficEndpointTests
     }
 
     [Test]
-    public async Task Until_applies_before_the_tail_also_on_a_node_that_ignores_it()
+    public async Task Until_applies_before_the_tail()
     {
         Script((node, request, stream) => ScriptedNodes.SendAsync(stream, CaughtUp(
-            [.. Enumerable.Range(1, node.Value == "a" ? 5 : 0).TakeLast(((AccessLogStreamRequest)request).Tail ?? 5).Select(Entry)])));
+            [.. Enumerable.Range(1, node.Value == "a" ? 5 : 0).Select(Entry).Where(entry => entry.Time <= ((AccessLogStreamRequest)request).Until)
+                .TakeLast(((AccessLogStreamRequest)request).Tail ?? 5)])));
         var outcome = await RunAsync("route logs --until 2100-01-01T12:00:03Z --tail 2 --format {{.Time}}");
         Assert.That(outcome.Out, Does.Match("^.*12:00:02.*\n.*12:00:03.*\n$"));
     }

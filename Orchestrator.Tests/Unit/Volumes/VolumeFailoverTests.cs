@@ -58,7 +58,7 @@ public sealed class VolumeFailoverTests
 
         Assert.That(_cluster.Plane.Running(db).Single().Id, Is.EqualTo(task));
         Assert.That(_cluster.State.Events.ToSerialized().Events.Select(one => one.Attributes.GetValueOrDefault("volume-failover.new")).OfType<string>(),
-            waits ? Is.EqualTo(["false"]) : Is.Empty);
+            Is.EqualTo(waits ? ["true", "false"] : (string[])["true"]));
         _cluster.Set(NodeState.Down, "a");
         Assert.That(_cluster.NodesOf(db), waits ? Is.Empty : Is.AnyOf("b", "c"));
     }
