@@ -6,14 +6,6 @@ namespace Orchestrator.Tests.Unit.Discovery;
 
 public sealed class DiscoveryParserTests
 {
-    /// <summary>A CNAME, then an SRV record whose target ends with a compression pointer to "test".</summary>
-    private static readonly byte[] SrvResponse =
-    [
-        0, 7, 0x81, 0x80, 0, 1, 0, 2, 0, 0, 0, 0, 1, (byte)'s', 4, .. "test"u8, 0, 0, 33, 0, 1,
-        0xC0, 12, 0, 5, 0, 1, 0, 0, 0, 9, 0, 2, 0xC0, 14,
-        0xC0, 14, 0, 33, 0, 1, 0, 0, 0, 9, 0, 10, 0, 0, 0, 0, 0x09, 0x49, 1, (byte)'m', 0xC0, 14,
-    ];
-
     [Test]
     public void A_file_has_comments_and_ranges_and_a_bad_line_hides_no_other()
     {
@@ -79,42 +71,5 @@ public sealed class DiscoveryParserTests
         Assert.That(SettingFile.Stamp(directory.Child("token")).Length, Is.Zero);
         Assert.That(() => SettingFile.Read(directory.Child("token"), "the file"),
             Throws.TypeOf<DiscoveryException>().With.Message.Contains("use a regular file"));
-    }
-
-    [Test]
-    public void An_SRV_answer_is_read_through_an_alias_and_compression()
-    {
-        Assert.That(DnsMessage.IsResponseTo(SrvResponse, DnsMessage.Query(7, "s.test.", DnsRecordType.Srv)));
-        Assert.That(DnsMessage.IsResponseTo(SrvResponse, DnsMessage.Query(8, "s.test", DnsRecordType.Srv)), Is.False);
-        Assert.That(DnsMessage.ReadAnswers(SrvResponse, DnsRecordType.Srv).Single(), Is.EqualTo(new DnsTarget("m.test.", 2377)));
-    }
-
-    [Test]
-    public void A_loop_of_compression_pointers_is_malformed()
-    {
-        byte[] response = [.. SrvResponse[..12], 0xC0, 12, 0, 33, 0, 1];
-        Assert.That(() => DnsMessage.ReadAnswers(response, DnsRecordType.Srv), Throws.TypeOf<InvalidDataException>());
-    }
-
-    [Test]
-    public void A_damaged_DNS_response_is_read_or_rejected()
-    {
-        var random = new Random(1);
-        var rejected = 0;
-        for (var run = TestScale.Choose(sample: 2000, all: 5000, longRun: 200_000); run > 0; run--)
-        {
-            var response = SrvResponse[..^random.Next(3)];
-            for (var changes = random.Next(1, 4); changes > 0; changes--)
-                response[random.Next(response.Length)] = (byte)random.Next(256);
-            try
-            {
-                DnsMessage.ReadAnswers(response, DnsRecordType.Srv);
-            }
-            catch (InvalidDataException)
-            {
-                rejected++;
-            }
-        }
-        Assert.That(rejected, Is.Positive);
     }
 }

@@ -1,34 +1,59 @@
-using System.Buffers.Binary;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>Queries name servers directly: .NET can neither look up SRV records nor choose a server.</summary>
+/// <summary>Queries name servers in turn. Given all of them, <see cref="DnsResolver"/> would wait 9 s for each, and
+/// would not try the next one after a response such as SERVFAIL.</summary>
 internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider time)
 {
     private static readonly TimeSpan ServerTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Randomness _random = new();
-
     /// <exception cref="DiscoveryException">no server gave a valid response</exception>
-    public async Task<ImmutableArray<DnsTarget>> QueryAsync(string name, DnsRecordType type, CancellationToken ct)
+    public async Task<ImmutableArray<(string Host, int Port)>> QuerySrvAsync(string name, CancellationToken ct)
+    {
+        var records = await QueryAsync(name, (resolver, token) => resolver.ResolveSrvAsync(name, token), ct);
+        return [.. records.Select(record => (AbsoluteAsciiName(record.Target), (int)record.Port))];
+    }
+
+    /// <inheritdoc cref="QuerySrvAsync"/>
+    public Task<IReadOnlyList<AddressRecord>> QueryAddressesAsync(
+        string name, AddressFamily family, CancellationToken ct) =>
+        QueryAsync(name, (resolver, token) => resolver.ResolveAddressesAsync(name, family, token), ct);
+
+    /// <summary>.NET decodes Punycode, and omits the final dot that rules out a search domain.</summary>
+    private static string AbsoluteAsciiName(string name) =>
+        (Ascii.IsValid(name) ? name : new IdnMapping().GetAscii(name)) + '.';
+
+    private async Task<IReadOnlyList<T>> QueryAsync<T>(
+        string name, Func<DnsResolver, CancellationToken, Task<DnsResult<T>>> query, CancellationToken ct)
     {
         var problem = "";
         foreach (var server in servers)
         {
             using var deadline = new Deadline(ServerTimeout, time, ct);
-            var query = DnsMessage.Query((ushort)(_random.Next() * ushort.MaxValue), name, type);
+            using var resolver = new DnsResolver(new DnsResolverOptions { Servers = [server] });
             try
             {
-                var response = await OverUdpAsync(server, query, deadline.Token);
-                if (DnsMessage.IsTruncated(response))
-                    response = await OverTcpAsync(server, query, deadline.Token);
-                return DnsMessage.ReadAnswers(response, type);
+                var result = await query(resolver, deadline.Token);
+                if (result.ResponseCode is DnsResponseCode.NoError or DnsResponseCode.NxDomain)
+                    return result.Records;
+                problem = $"name server {server}: " + result.ResponseCode switch
+                {
+                    DnsResponseCode.ServerFailure => "server failure (SERVFAIL)",
+                    DnsResponseCode.Refused => "the query was refused (REFUSED)",
+                    var code => $"response code {(int)code}",
+                };
             }
-            catch (Exception e) when (e is SocketException or IOException or InvalidDataException)
+            catch (Exception e) when (e is SocketException or IOException or TimeoutException or ArgumentException)
             {
                 problem = $"name server {server}: {e.Message}";
+            }
+            catch (InvalidDataException)
+            {
+                problem = $"name server {server}: the response is malformed";
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
@@ -36,33 +61,5 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
             }
         }
         throw new DiscoveryException($"cannot resolve {name}: {problem}");
-    }
-
-    private static async Task<byte[]> OverUdpAsync(IPEndPoint server, byte[] query, CancellationToken ct)
-    {
-        using var socket = new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-        await socket.ConnectAsync(server, ct);
-        await socket.SendAsync(query, ct);
-        var buffer = new byte[4096];
-        while (true)
-        {
-            var count = await socket.ReceiveAsync(buffer, ct);
-            if (DnsMessage.IsResponseTo(buffer.AsSpan(0, count), query))
-                return buffer[..count];
-        }
-    }
-
-    private static async Task<byte[]> OverTcpAsync(IPEndPoint server, byte[] query, CancellationToken ct)
-    {
-        using var socket = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        await socket.ConnectAsync(server, ct);
-        await using var stream = new NetworkStream(socket);
-        byte[] framed = [(byte)(query.Length >> 8), (byte)query.Length, .. query];
-        await stream.WriteAsync(framed, ct);
-        var length = new byte[2];
-        await stream.ReadExactlyAsync(length, ct);
-        var response = new byte[BinaryPrimitives.ReadUInt16BigEndian(length)];
-        await stream.ReadExactlyAsync(response, ct);
-        return response;
     }
 }

@@ -59,7 +59,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
     private async Task<DiscoveredAddresses> QuerySrvTargetsAsync(CancellationToken ct)
     {
         var lookup = _server ?? new DnsLookup(DnsServers.ReadFile("/etc/resolv.conf"), time);
-        var records = await lookup.QueryAsync(settings.Location, DnsRecordType.Srv, ct);
+        var records = await lookup.QuerySrvAsync(settings.Location, ct);
         var targets = records.Select(record => AddressList.Normalize(record.Host, record.Port)).ToArray();
         return new DiscoveredAddresses(
             [.. targets.OfType<string>().Distinct(StringComparer.Ordinal).Take(MaxTargets)],
@@ -73,21 +73,21 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
         var parts = _server is null
             ? [await TryAsync(ResolveAsync(target, time, ct))]
             : await Task.WhenAll(
-                TryAsync(QueryAsync(_server, target, DnsRecordType.A, ct)),
-                TryAsync(QueryAsync(_server, target, DnsRecordType.Aaaa, ct)));
+                TryAsync(QueryAsync(_server, target, AddressFamily.InterNetwork, ct)),
+                TryAsync(QueryAsync(_server, target, AddressFamily.InterNetworkV6, ct)));
         ImmutableArray<string> addresses = [.. parts.SelectMany(part => part.Addresses)];
         // Some servers fail the query for the address family that a name lacks.
         return new DiscoveredAddresses(addresses, addresses.IsEmpty ? parts[0].Ignored : "");
     }
 
     private static async Task<ImmutableArray<string>> QueryAsync(
-        DnsLookup server, string target, DnsRecordType type, CancellationToken ct)
+        DnsLookup server, string target, AddressFamily family, CancellationToken ct)
     {
         var (host, port) = AddressList.Split(target);
-        var records = await server.QueryAsync(host, type, ct);
-        return records.IsEmpty
+        var records = await server.QueryAddressesAsync(host, family, ct);
+        return records.Count == 0
             ? throw new DiscoveryException($"{host} has no address")
-            : [.. records.Select(record => AddressList.Normalize(record.Host, port)).OfType<string>()];
+            : [.. records.Select(record => AddressList.Normalize($"{record.Address}", port)).OfType<string>()];
     }
 
     private static async Task<DiscoveredAddresses> TryAsync(Task<ImmutableArray<string>> lookup)
