@@ -51,9 +51,11 @@ internal static class ImageArchives
         })));
 
     /// <summary>Has compressed layers and no Docker manifest. Its index also lists a platform that was never pulled.</summary>
-    public static byte[] Oci(string tag, params byte[][] layers)
+    public static byte[] Oci(string tag, params byte[][] layers) => Oci(tag, Gzip, layers);
+
+    public static byte[] Oci(string tag, Func<byte[], byte[]> compress, params byte[][] layers)
     {
-        var blobs = layers.Select(Gzip).ToArray();
+        var blobs = layers.Select(compress).ToArray();
         var config = Config(layers);
         var manifest = Json(new JsonObject
         {
@@ -74,6 +76,14 @@ internal static class ImageArchives
         using var output = new MemoryStream();
         using (var gzip = new GZipStream(output, CompressionLevel.Fastest, leaveOpen: true))
             gzip.Write(content);
+        return output.ToArray();
+    }
+
+    public static byte[] Zstd(byte[] content)
+    {
+        using var output = new MemoryStream();
+        using (var zstd = new ZstandardStream(output, CompressionLevel.Fastest, leaveOpen: true))
+            zstd.Write(content);
         return output.ToArray();
     }
 

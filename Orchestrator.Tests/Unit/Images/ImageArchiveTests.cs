@@ -11,6 +11,15 @@ public sealed class ImageArchiveTests
     private static readonly byte[] Base = Layer("base", "lower");
     private static readonly byte[] Top = Layer("version", "1");
 
+    private static readonly Dictionary<string, Func<byte[], byte[]>> Compressions = new()
+    {
+        ["gzip"] = Gzip,
+        ["zstd"] = Zstd,
+        // Many frames, and then a skippable frame of two bytes.
+        ["zstd:chunked"] = layer =>
+            [.. layer.Chunk(30_000).SelectMany(Zstd), .. Convert.FromHexString("502a4d18020000000102")],
+    };
+
     [Test]
     public void A_legacy_archive_resolves_the_link_of_a_repeated_layer()
     {
@@ -128,16 +137,36 @@ public sealed class ImageArchiveTests
         byte[] Blob(JsonNode descriptor) => files["blobs/" + ((string)descriptor["digest"]!).Replace(':', '/')];
     }
 
-    [Test]
-    public async Task The_required_space_counts_the_unpacked_size_of_compressed_layers()
+    [TestCase("gzip")]
+    [TestCase("zstd")]
+    [TestCase("zstd:chunked")]
+    public async Task The_required_space_counts_the_unpacked_size_of_compressed_layers(string compression)
     {
         byte[][] layers = [Layer("zeros", new byte[3_000_000]), Layer("more", new byte[2_000_000])];
-        using var input = new MemoryStream(ImageArchives.Transfer(Oci("app:1", layers), 0));
-        Assert.That(input.Length, Is.LessThan(500_000));
-        var required = new List<long>();
-        var transfer = await ImageTransfer.BeginAsync(input, default);
-        await transfer.WriteArchiveAsync(input, Stream.Null, "app:v", null, required.Add, () => { }, default);
+        var archive = Oci("app:1", Compressions[compression], layers);
+        Assert.That(archive, Has.Length.LessThan(500_000));
+        var required = await ReceiveAsync(archive, verifies: false);
         Assert.That(required.Max(), Is.EqualTo(layers.Sum(layer => layer.Length)));
+    }
+
+    [TestCase("gzip")]
+    [TestCase("zstd")]
+    [TestCase("zstd:chunked")]
+    public async Task A_compressed_layer_is_verified_by_its_unpacked_content(string compression)
+    {
+        var (layer, compress) = (RandomLayer(1, 200_000), Compressions[compression]);
+        await ReceiveAsync(Oci("app:1", compress, layer), verifies: true);
+        foreach (var sent in (byte[][])[compress(Top), compress(layer)[..100_000], [.. compress(layer)[..4], .. layer]])
+            await Assert.ThatAsync(() => ReceiveAsync(Oci("app:1", _ => sent, layer), verifies: true),
+                Throws.TypeOf<InvalidDataException>().With.Message.Contains("layer 1 does not match its digest"));
+    }
+
+    [Test]
+    public async Task A_zstd_layer_whose_window_is_too_large_counts_with_its_compressed_size()
+    {
+        byte[] sent = [.. Convert.FromHexString("28b52ffd0090"), .. new byte[200_000]]; // a window of 256 MiB
+        var required = await ReceiveAsync(Oci("app:1", _ => sent, Base), verifies: false);
+        Assert.That(required[^1], Is.EqualTo(sent.Length));
     }
 
     [TestCase("", "tar")]
@@ -169,6 +198,16 @@ public sealed class ImageArchiveTests
         Assert.That(PushedReference.TagOf(name!), Is.EqualTo(tag));
         Assert.That(PushedReference.EngineNameOf(name!.PinnedTo(digest)), Is.EqualTo($"{repository}:swarmnet-{Digest(Base)[7..55]}"));
         Assert.That(PushedReference.IsPushed(name.PinnedTo(Digest(Base))), Is.False);
+    }
+
+    /// <returns>the required space at each check</returns>
+    private static async Task<List<long>> ReceiveAsync(byte[] archive, bool verifies)
+    {
+        using var input = new MemoryStream(ImageArchives.Transfer(archive, 0));
+        var required = new List<long>();
+        var transfer = await ImageTransfer.BeginAsync(input, default) with { VerifiesLayers = verifies };
+        await transfer.WriteArchiveAsync(input, Stream.Null, "app:v", null, required.Add, () => { }, default);
+        return required;
     }
 
     private static async Task ConvertAsync(byte[] transfer, Stream output, List<LayerBlob>? blobs = null)

@@ -112,14 +112,14 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
             if (scanner is null)
                 continue;
             var unpacked = await scanner.FinishAsync();
-            bytesToUnpack += unpacked.Bytes;
+            bytesToUnpack += Math.Max(unpacked.Bytes, length); // the engine may unpack a layer that the scanner cannot
             requireSpace?.Invoke(bytesToUnpack);
             if (VerifiesLayers && unpacked.Digest != Config.Layers[layer])
                 mismatch ??= layer; // reported after the last layer, when the sender reads the reply
         }
         if (mismatch is not null)
             throw new InvalidDataException($"layer {mismatch + 1} does not match its digest: "
-                + "the layers of a private image must be intact, and plain or gzip-compressed");
+                + "the layers of a private image must be intact, and plain or compressed with gzip or zstd");
         await WriteMetadataAsync(output, tag, blobs, ct);
     }
 

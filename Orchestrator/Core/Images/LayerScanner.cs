@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Images;
 /// <param name="Digest">empty if it was not requested, or if the layer cannot be decompressed</param>
 internal sealed record UnpackedLayer(long Bytes, string Digest);
 
-/// <summary>Measures a layer's uncompressed content from its chunks, plain or gzip-compressed.</summary>
+/// <summary>Measures a layer's uncompressed content from its chunks, which are plain, gzip or zstd.</summary>
 internal sealed class LayerScanner(bool computesDigest) : IDisposable
 {
     private const int BufferBytes = 64 * 1024;
@@ -17,22 +17,29 @@ internal sealed class LayerScanner(bool computesDigest) : IDisposable
 
     public async Task AppendAsync(ReadOnlyMemory<byte> chunk, CancellationToken ct)
     {
-        _scan ??= ScanAsync(isGzip: chunk.Span is [0x1f, 0x8b, ..]);
+        _scan ??= ScanAsync(Decompressed(chunk.Span));
         await _pipe.Writer.WriteAsync(chunk, ct);
     }
 
     public async Task<UnpackedLayer> FinishAsync()
     {
         await _pipe.Writer.CompleteAsync();
-        return await (_scan ?? ScanAsync(isGzip: false));
+        return await (_scan ?? ScanAsync(Stream.Null));
     }
 
     public void Dispose() => _pipe.Writer.Complete();
 
-    private async Task<UnpackedLayer> ScanAsync(bool isGzip)
+    /// <param name="start">the first bytes of the layer</param>
+    private Stream Decompressed(ReadOnlySpan<byte> start) => start switch
     {
-        await using var sent = _pipe.Reader.AsStream();
-        await using var content = isGzip ? new GZipStream(sent, CompressionMode.Decompress) : sent;
+        [0x1f, 0x8b, ..] => new GZipStream(_pipe.Reader.AsStream(), CompressionMode.Decompress),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => new ZstandardStream(_pipe.Reader.AsStream(), CompressionMode.Decompress),
+        _ => _pipe.Reader.AsStream(),
+    };
+
+    private async Task<UnpackedLayer> ScanAsync(Stream layer)
+    {
+        await using var content = layer;
         using var hash = computesDigest ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
         var buffer = new byte[BufferBytes];
         var bytes = 0L;
@@ -45,7 +52,7 @@ internal sealed class LayerScanner(bool computesDigest) : IDisposable
                 bytes += count;
             }
         }
-        catch (InvalidDataException)
+        catch (Exception e) when (e is InvalidDataException or IOException) // such as a zstd window above 128 MiB
         {
             return new(bytes, "");
         }
