@@ -26,7 +26,8 @@ internal static class Browser
         try
         {
             SecretFile.Write(path, Encoding.UTF8.GetBytes(page));
-            // The browser may outlive this command, and must not write to its terminal or pipes.
+            // The browser may outlive this command, and must not write to its terminal or pipes. The shell searches
+            // only PATH, whereas .NET would first search the current directory.
             using var shell = ChildProcess.Start(new ProcessStartInfo("/bin/sh",
             [
                 "-c", "command -v $1 >/dev/null && { $1 \"$0\" </dev/null >/dev/null 2>&1 & }", path,

@@ -23,11 +23,10 @@ internal sealed class PluginProcess : IDisposable
     /// <exception cref="System.ComponentModel.Win32Exception">the process cannot be started</exception>
     public PluginProcess(IEnumerable<string> command, string folder, string socket)
     {
-        var start = new ProcessStartInfo(
-            File.Exists("/usr/bin/setsid") ? "/usr/bin/setsid" : "/bin/setsid",
-            ["/bin/sh", "-c", Launcher, "swarmnet-plugin", .. command])
+        var start = new ProcessStartInfo("/bin/sh", ["-c", Launcher, "swarmnet-plugin", .. command])
         {
             WorkingDirectory = folder, RedirectStandardInput = true, RedirectStandardOutput = true,
+            StartDetached = true,
         };
         start.Environment.Clear();
         start.Environment["PATH"] = ChildProcess.DefaultPath;
@@ -50,7 +49,6 @@ internal sealed class PluginProcess : IDisposable
         _ = LibC.kill(-_process.Id, LibC.SIGTERM);
         await Exited.WaitAsync(grace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ = LibC.kill(-_process.Id, LibC.SIGKILL);
-        _process.Input.Close(); // covers a process group that did not exist yet when it was signalled
         await Exited.WaitAsync(grace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

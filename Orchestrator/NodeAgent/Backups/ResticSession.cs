@@ -56,13 +56,12 @@ internal sealed class ResticSession(
             // A version check request has no stall timeout, so the heartbeat timeout applies.
             var stallLimit =
                 request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.HeartbeatTimeout;
-            var program = ResticProgram.Find(searchPath);
-            var process = new ResticProcess(program, request.Access, home, stallLimit, time);
+            var process = new ResticProcess(ResticProgram.Find(searchPath), request.Access, home, stallLimit, time);
             var repository = new ResticRepository(process, request, time);
             _progress = process.Meter;
             try
             {
-                return await ExecuteAsync(repository, program, ct);
+                return await ExecuteAsync(repository, ct);
             }
             catch (ResticException e) when (e.IsLocked)
             {
@@ -98,8 +97,7 @@ internal sealed class ResticSession(
             + $"s3:{url.Scheme}://{url.Authority[(labels[0].Length + 1)..]}/{labels[0]}{url.AbsolutePath}";
     }
 
-    private async Task<ResticResult> ExecuteAsync(
-        ResticRepository repository, ResticProgram program, CancellationToken ct) =>
+    private async Task<ResticResult> ExecuteAsync(ResticRepository repository, CancellationToken ct) =>
         request.Operation switch
         {
             ResticOperation.Check => await repository.CheckVersionAsync(ct),
@@ -112,7 +110,7 @@ internal sealed class ResticSession(
             ResticOperation.RestoreFiles =>
                 await repository.RestoreAsync(await Volumes.CreateVolumeAsync(request.Volume!, ct), ct),
             ResticOperation.RestoreStream => await repository.RestoreAsync(SendOutputAsync, ct),
-            ResticOperation.CopyVolume => await CopyVolumeAsync(program, ct),
+            ResticOperation.CopyVolume => await CopyVolumeAsync(ct),
             ResticOperation.Verify => await repository.VerifyAsync(ct),
             ResticOperation.AddKey => await repository.AddKeyAsync(ct),
             _ => throw new ResticException("this version of swarmnet does not support the operation: upgrade the node"),
@@ -120,14 +118,14 @@ internal sealed class ResticSession(
 
     private IVolumeRuntime Volumes => volumes ?? throw new ResticException("this node's runtime has no volumes");
 
-    private async Task<ResticResult> CopyVolumeAsync(ResticProgram program, CancellationToken ct)
+    private async Task<ResticResult> CopyVolumeAsync(CancellationToken ct)
     {
         if (await Volumes.FindVolumeUserAsync(request.Source!, ct) is { } user)
             throw new ResticException($"container {user} is using the volume: stop it");
         var source = await Volumes.LocateVolumeAsync(request.Source!, ct)
             ?? throw new ResticException("the volume is missing: repeat the restore");
         var target = await Volumes.CreateVolumeAsync(request.Volume!, ct);
-        await VolumeCopier.CopyAsync(source, target, program.SetPriv, time, ct);
+        await VolumeCopier.CopyAsync(source, target, time, ct);
         return new ResticResult();
     }
 

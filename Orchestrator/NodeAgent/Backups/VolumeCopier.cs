@@ -10,8 +10,7 @@ internal static class VolumeCopier
 
     /// <param name="target">if this directory is not empty, an earlier attempt has completed the copy</param>
     /// <exception cref="ResticException">the copy failed, and the target is unchanged</exception>
-    public static async Task CopyAsync(string source, string target, string setPriv, TimeProvider time,
-        CancellationToken ct)
+    public static async Task CopyAsync(string source, string target, TimeProvider time, CancellationToken ct)
     {
         if (Directory.EnumerateFileSystemEntries(target).Any())
             return;
@@ -19,7 +18,7 @@ internal static class VolumeCopier
         try
         {
             DurableFile.DeleteDirectory(staging);
-            await RunAsync(["/bin/cp", "-a", "--reflink=auto", "-T", "--", source, staging], target, setPriv, time, ct);
+            await RunAsync(["/bin/cp", "-a", "--reflink=auto", "-T", "--", source, staging], target, time, ct);
             await Task.Run(() => VolumeFiles.Publish(staging, target), ct);
         }
         finally
@@ -28,11 +27,10 @@ internal static class VolumeCopier
         }
     }
 
-    private static async Task RunAsync(
-        string[] command, string target, string setPriv, TimeProvider time, CancellationToken ct)
+    private static async Task RunAsync(string[] command, string target, TimeProvider time, CancellationToken ct)
     {
-        using var process = await HostProgram.StartAsync(
-            HostProgram.StartInfo(setPriv, command), reason => new ResticException($"cannot start cp: {reason}"));
+        using var process = HostProgram.Start(
+            HostProgram.StartInfo(command), reason => new ResticException($"cannot start cp: {reason}"));
         var errors = process.Errors.ReadToEndAsync(CancellationToken.None);
         var exited = process.WaitForExitAsync(CancellationToken.None);
         try

@@ -14,37 +14,29 @@ public static class HostProgram
     /// <summary>If the program exhausts the memory, the kernel must kill the program, not a task.</summary>
     private const string WithoutOomProtection = """{ echo 500 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@" """;
 
-    public static ProcessStartInfo StartInfo(string setPriv, IEnumerable<string> command)
+    public static ProcessStartInfo StartInfo(IEnumerable<string> command)
     {
-        // SIGKILL, because a restic that shuts down gracefully could save the truncated input of a dead daemon.
-        var start = ChildProcess.Piped(
-            setPriv, ["--pdeathsig", "KILL", "--", "/bin/sh", "-c", WithoutOomProtection, "sh", .. command]);
+        var start = ChildProcess.Piped("/bin/sh", ["-c", WithoutOomProtection, "sh", .. command]);
+        // This sends SIGKILL. A restic that shuts down gracefully could save the truncated input of a dead daemon.
+        start.KillOnParentExit = true;
         // The daemon's own cloud credentials must not be used on a user's behalf.
         foreach (var name in start.Environment.Keys.Where(name => !IsInherited(name)).ToArray())
             start.Environment.Remove(name);
         return start;
     }
 
-    /// <summary>The kernel kills the child when the thread that started it ends, so that thread waits for it.</summary>
+    /// <summary>The program gets the namespaces of a thread that .NET keeps, not those of the calling thread.</summary>
     /// <param name="failure">creates the exception for the reason why the program cannot be started</param>
-    public static Task<ChildProcess> StartAsync(ProcessStartInfo start, Func<string, Exception> failure)
+    public static ChildProcess Start(ProcessStartInfo start, Func<string, Exception> failure)
     {
-        var started = new TaskCompletionSource<ChildProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
-        new Thread(() =>
+        try
         {
-            try
-            {
-                var process = ChildProcess.Start(start);
-                var exited = process.WaitForExitAsync(CancellationToken.None);
-                started.SetResult(process);
-                exited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
-            }
-            catch (Win32Exception e)
-            {
-                started.SetException(failure(e.Message));
-            }
-        }) { IsBackground = true, Name = "host program" }.Start();
-        return started.Task;
+            return ChildProcess.Start(start);
+        }
+        catch (Win32Exception e)
+        {
+            throw failure(e.Message);
+        }
     }
 
     private static bool IsInherited(string name) =>

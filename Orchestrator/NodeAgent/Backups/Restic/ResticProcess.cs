@@ -23,9 +23,10 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
 }
 
 /// <summary>Runs restic on one repository. The process never outlives the method call or the daemon.</summary>
+/// <param name="program">the path of restic</param>
 /// <param name="home">the directory for the cache and temporary files</param>
 internal sealed class ResticProcess(
-    ResticProgram program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
+    string program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
 {
     private const int MaxErrorLines = 8;
 
@@ -60,7 +61,7 @@ internal sealed class ResticProcess(
         }
         // The file is unlinked at once, and read through this process's descriptor, so a crash leaves nothing behind.
         await using var caFile = access.CaCertificates.Length > 0 ? await WriteCaFileAsync(ct) : null;
-        using var process = await HostProgram.StartAsync(
+        using var process = HostProgram.Start(
             StartInfo(call, caFile), reason => new ResticException($"cannot start restic: {reason}"));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var errors = ReadErrorsAsync(process, call.DeletedFiles);
@@ -107,7 +108,7 @@ internal sealed class ResticProcess(
         string[] caFlag = caFile is null
             ? []
             : [$"--cacert=/proc/{Environment.ProcessId}/fd/{caFile.SafeFileHandle.DangerousGetHandle()}"];
-        var start = HostProgram.StartInfo(program.SetPriv, [.. nsenter, program.Restic, .. caFlag, .. call.Arguments]);
+        var start = HostProgram.StartInfo([.. nsenter, program, .. caFlag, .. call.Arguments]);
         start.WorkingDirectory = call.Directory;
         (string Name, string Value)[] variables =
         [

@@ -6,9 +6,9 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
 /// Starts a program as leader of a new session and process group, with default signals and only descriptors 0 to 2.
-/// Uses <c>posix_spawn</c>: <see cref="System.Diagnostics.Process"/> cannot create a session or reset signals, and
-/// <c>fork</c> is unsafe in a managed process. The program inherits the working directory, because setting another
-/// needs a newer C library than some supported hosts have.
+/// Uses <c>posix_spawn</c>: <see cref="System.Diagnostics.Process"/> cannot reset signals or assign a controlling
+/// terminal, and <c>fork</c> is unsafe in a managed process. The program inherits the working directory, because
+/// setting another needs a newer C library than some supported hosts have.
 /// </summary>
 internal static class Spawner
 {

@@ -37,15 +37,15 @@ internal sealed class LegoOrder(
 
     private async Task<string> RunAsync(LegoFolder folder, string[] arguments, string input, CancellationToken ct)
     {
-        var start = HostProgram.StartInfo("setpriv", [context.LegoProgram, .. arguments]);
+        var start = HostProgram.StartInfo([context.LegoProgram, .. arguments]);
         foreach (var (name, value) in credentials.Variables)
             start.Environment[name] = value;
         start.Environment["PATH"] = $"{Environment.GetEnvironmentVariable("PATH")}:{ChildProcess.DefaultPath}";
         start.Environment["HOME"] = start.WorkingDirectory = folder.Root;
         if (settings.Roots.Length > 0)
             start.Environment["LEGO_CA_CERTIFICATES"] = folder.Write("roots.pem", settings.Roots);
-        using var process = await HostProgram.StartAsync(start, reason =>
-            new AcmeException($"cannot start lego with setpriv from util-linux: {reason}") { IsTransient = true });
+        using var process = HostProgram.Start(
+            start, reason => new AcmeException($"cannot start lego: {reason}") { IsTransient = true });
         try
         {
             var result = await process.CaptureAsync(input, TimeLimit, context.Time, ct)
