@@ -12,6 +12,11 @@ public sealed class TidyTests
     private const int LongestLine = 120;
     private const int MaxConstructorParameters = 5;
 
+    /// <summary>A parser older than the compiler would hide code from the rules.</summary>
+    [Test]
+    public void The_rules_can_parse_every_source() => Assert.That(
+        SourceTree.All.Where(file => file.Root.ContainsDiagnostics).Select(file => file.Path), Is.Empty);
+
     [Test]
     public void Lines_have_at_most_120_columns()
     {

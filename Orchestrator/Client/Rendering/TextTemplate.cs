@@ -31,7 +31,7 @@ public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
             value.Schema.Member(name) ?? throw new TemplateException(Unknown(name, value.Schema), field.Position)));
 
         /// <summary>Evaluates every argument, so that a misspelled field is reported whatever the data is.</summary>
-        public TypedJson Call(CallNode call, Func<TemplateNode, TypedJson> evaluate) =>
+        public TypedJson Call(CallNode call, Func<ExpressionNode, TypedJson> evaluate) =>
             Untyped(TemplateFunctions.Call(call, [.. call.Arguments.Select(argument => evaluate(argument).Node)]));
 
         public IEnumerable<(TypedJson Key, TypedJson Value)> Entries(TypedJson value, int position) =>

@@ -94,7 +94,7 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
         });
     }
 
-    public object Call(CallNode call, Func<TemplateNode, object> evaluate)
+    public object Call(CallNode call, Func<ExpressionNode, object> evaluate)
     {
         Charge(0);
         if (GoFunctions.Has(call.Function))
@@ -194,7 +194,7 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
         return $"\"{(path.Length == 0 ? "." : path)}\" is not a template field: use {string.Join(", ", known)}";
     }
 
-    private static string? CallProblem(string function, ImmutableArray<TemplateNode> arguments, bool isFile)
+    private static string? CallProblem(string function, ImmutableArray<ExpressionNode> arguments, bool isFile)
     {
         var (count, hasMap) = (arguments.Length, arguments.Any(IsMap));
         return function switch

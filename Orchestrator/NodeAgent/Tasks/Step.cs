@@ -11,7 +11,7 @@ public abstract record Step
     }
 
     /// <summary>A runtime call. It may be queued by the concurrency limit, and may fail.</summary>
-    public abstract record Call : Step;
+    public closed record Call : Step;
 
     /// <summary>Create the container without starting it.</summary>
     public sealed record Prepare : Call;

@@ -122,7 +122,7 @@ public static class TaskProgress
             RestartTask => new(InPlaceStepper.Restarted(task), InspectResult.Unknown),
             StopSidecar or SuspendTask => new(task, InspectResult.Unknown),
             Step.Remove => new(task, InspectResult.Absent),
-            _ => throw new UnreachableException($"unknown call: {call}"),
+            ScanPorts or Step.Probe or Step.Drain or InspectPod => throw new UnreachableException(),
         };
 
     /// <summary>The call was cancelled by a change of desired state, so its effect is unknown.</summary>

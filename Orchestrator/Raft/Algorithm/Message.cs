@@ -2,7 +2,7 @@ namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>A Raft message. Any message may be lost, delayed, duplicated or reordered.</summary>
 /// <param name="Term">the sender's term; for a pre-vote and a granted pre-vote reply, the proposed term</param>
-public abstract record Message(MemberId From, MemberId To, ulong Term)
+public closed record Message(MemberId From, MemberId To, ulong Term)
 {
     /// <summary>Allowed from a removed member: acknowledging its removal, or transferring leadership.</summary>
     public bool IsAllowedAfterRemoval() => this is AppendReply or TimeoutNow;

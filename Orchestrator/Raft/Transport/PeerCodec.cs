@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
@@ -62,7 +61,6 @@ internal static class PeerCodec
             {
                 Kind = PeerFrameKind.ReadIndexReply, RequestId = reply.RequestId, Index = reply.Index,
             },
-            _ => throw new UnreachableException(),
         };
     }
 

@@ -34,7 +34,7 @@ public sealed record Explanation
     public required string Reason { get; init; }
 }
 
-public abstract record NodeVerdict(Node Node);
+public closed record NodeVerdict(Node Node);
 
 public sealed record EligibleNode(Node Node, NodeScore Score) : NodeVerdict(Node);
 

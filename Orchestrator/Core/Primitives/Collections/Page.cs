@@ -11,7 +11,7 @@ internal static class PageSize
 
 /// <summary>One page of a B+ tree: a leaf with values or a branch with pages.</summary>
 /// <param name="owner">the token of the builder that may change this page in place; others must copy it</param>
-internal abstract class Page<T>(object owner)
+internal closed class Page<T>(object owner)
 {
     public object Owner => owner;
 

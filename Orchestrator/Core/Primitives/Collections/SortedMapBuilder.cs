@@ -184,7 +184,6 @@ public sealed class SortedMapBuilder<T>
     {
         Leaf<T> leaf => leaf.Slots.KeyAt(0),
         Branch<T> branch => branch.Slots.KeyAt(0),
-        _ => throw new InvariantException("a page is a leaf or a branch"),
     };
 
     private Leaf<T> Writable(Leaf<T> leaf) =>

@@ -12,7 +12,7 @@ public interface ITemplateData<T>
     T Field(T target, FieldNode field);
 
     /// <param name="evaluate">evaluates an argument on demand, so that a function can short-circuit</param>
-    T Call(CallNode call, Func<TemplateNode, T> evaluate);
+    T Call(CallNode call, Func<ExpressionNode, T> evaluate);
 
     /// <summary>The keys and values that <c>range</c> iterates over.</summary>
     /// <param name="position">of the block, for an error</param>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 
 namespace Orchestrator.Core.Primitives.Templates;
@@ -36,8 +35,8 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
                 case AssignmentNode assignment:
                     _variables[assignment.Name] = Evaluate(assignment.Value, dot);
                     break;
-                default:
-                    _output.Append(data.ToText(Evaluate(node, dot)));
+                case ExpressionNode expression:
+                    _output.Append(data.ToText(Evaluate(expression, dot)));
                     break;
             }
         }
@@ -87,7 +86,7 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
         }
     }
 
-    private T Evaluate(TemplateNode node, T dot) => node switch
+    private T Evaluate(ExpressionNode node, T dot) => node switch
     {
         ConstantNode constant => data.Constant(constant),
         VariableNode variable => _variables.TryGetValue(variable.Name, out var value)
@@ -95,7 +94,6 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
             : throw new TemplateException($"unknown variable ${variable.Name}", node.Position),
         FieldNode field => data.Field(field.Target is null ? dot : Evaluate(field.Target, dot), field),
         CallNode call => EvaluatePipeline(call, dot),
-        _ => throw new UnreachableException(),
     };
 
     /// <summary>The parser makes each stage the last argument of the next: <c>f | g x</c> is <c>g x (f)</c>. This
@@ -110,7 +108,7 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
         TemplateException? error = null;
         var value = dot;
         T Result() => error is null ? value : throw error;
-        T Argument(TemplateNode node) => ReferenceEquals(node, previous) ? Result() : Evaluate(node, dot);
+        T Argument(ExpressionNode node) => ReferenceEquals(node, previous) ? Result() : Evaluate(node, dot);
 
         foreach (var stage in stages)
         {

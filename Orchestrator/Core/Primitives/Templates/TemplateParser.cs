@@ -154,13 +154,13 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
             ? new VariableNode(name, position)
             : throw new TemplateException($"unknown variable ${name}", position);
 
-    private TemplateNode ParseRestOfAction()
+    private ExpressionNode ParseRestOfAction()
     {
         var node = ParsePipeline(depth: 0);
         return Next is null ? node : throw Unexpected();
     }
 
-    private TemplateNode ParsePipeline(int depth)
+    private ExpressionNode ParsePipeline(int depth)
     {
         var node = ParseCommand(depth, piped: null);
         while (Accept("|"))
@@ -169,7 +169,7 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
     }
 
     /// <param name="piped">the previous stage of the pipeline, which becomes the last argument</param>
-    private TemplateNode ParseCommand(int depth, TemplateNode? piped)
+    private ExpressionNode ParseCommand(int depth, ExpressionNode? piped)
     {
         var position = Position;
         var isBoolean = !IsPortable && Next is { Text: "true" or "false" };
@@ -187,9 +187,9 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
             : node;
     }
 
-    private TemplateNode ParseCall(int depth, TemplateNode? piped, int position)
+    private ExpressionNode ParseCall(int depth, ExpressionNode? piped, int position)
     {
-        var (name, arguments) = (Take().Text, ImmutableArray.CreateBuilder<TemplateNode>());
+        var (name, arguments) = (Take().Text, ImmutableArray.CreateBuilder<ExpressionNode>());
         while (IsAtOperand)
             arguments.Add(ParseOperand(depth));
         if (piped is not null)
@@ -197,7 +197,7 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
         return Checked(new CallNode(name, arguments.ToImmutable(), position));
     }
 
-    private TemplateNode ParseOperand(int depth)
+    private ExpressionNode ParseOperand(int depth)
     {
         if (depth > MaxParenthesisDepth)
             throw new TemplateException($"more than {MaxParenthesisDepth} nested parentheses", Position);
@@ -224,7 +224,7 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
     private static bool IsPlainInteger(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number)
         && number.ToString(CultureInfo.InvariantCulture) == text;
 
-    private TemplateNode ParseParentheses(int depth, int position)
+    private ExpressionNode ParseParentheses(int depth, int position)
     {
         var node = ParsePipeline(depth);
         if (!Accept(")"))
@@ -243,7 +243,7 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
     /// <summary>The portable syntax reads a lone dot as a field with an empty name, not as a value.</summary>
     private bool IsPathPart(string field) => IsPortable || field.Length > 0;
 
-    private TemplateNode Checked(TemplateNode node)
+    private ExpressionNode Checked(ExpressionNode node)
     {
         if (_hasInitialDot || node is CallNode)
             check(node);

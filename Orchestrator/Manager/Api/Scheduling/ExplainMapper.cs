@@ -156,7 +156,6 @@ internal static class ExplainMapper
                     ? [.. ShellWords.SplitPosix(rejected.Remedy).Skip(1)]
                     : null,
             },
-            _ => throw new InvariantException($"unknown verdict: {verdict}"),
         };
     }
 
