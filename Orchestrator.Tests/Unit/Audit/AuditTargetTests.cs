@@ -58,7 +58,6 @@ public sealed class AuditTargetTests
                 {
                     "/auth" => """{"serveraddress":"wanted:x"}""",
                     // An empty request would succeed without a change, and so without an entry.
-                    "/swarmnet/v1/deployments" => """{"Stack":"wanted","Requests":[{"Action":"remove service"}]}""",
                     "/swarmnet/v1/paths/bind" => """{"Paths":{"wanted":"."},"Services":[{}]}""",
                     _ => """{"Name":"wanted","Stack":"wanted","Paths":{"wanted":"."}}""",
                 });

@@ -68,13 +68,13 @@ public sealed class UnchangedUpdateTests
     public async Task A_deployment_records_only_its_changes_and_its_repetition_nothing()
     {
         const string Deployment = $$"""
-            {"Stack":"shop","Requests":[{"Action":"update service","Name":"web","Body":{{Web}} },
-             {"Action":"update secret","Name":"key","Body":{{File}} }]}
+            {"ResolveImages":"never","Namespaces":[{"Services":[{"Spec":{{Web}} }],"Secrets":[{"Name":"key","Spec":{{File}} }]}],
+             "PathTable":{"Paths":[]} }
             """;
-        Expect(200, await _host.PostAsync("/swarmnet/v1/deployments", Deployment));
+        Expect(200, await _host.PostAsync("/swarmnet/v1/stacks/shop/deploy", Deployment));
         var first = await EntriesAsync();
-        Assert.That(first, Is.EqualTo(["update service ok"]), "the entry of the deployment, which starts the history");
-        Expect(200, await _host.PostAsync("/swarmnet/v1/deployments", Deployment));
+        Assert.That(first, Is.EqualTo(["update service ok", "update service ok"]), "the deployment, which starts the history, and its path table");
+        Expect(200, await _host.PostAsync("/swarmnet/v1/stacks/shop/deploy", Deployment));
         Assert.That(await EntriesAsync(), Is.EqualTo(first));
     }
 

@@ -117,10 +117,10 @@ internal sealed class DeclaredPolicyTests
         await _cluster.OkAsync(Deploy, Compose(Basic));
         await _cluster.OkAsync(Deploy, Compose($"{Basic}, keep-last: 1"));
         var deployer = await _cluster.Host.CreateUserAsync("dev", "deployer:default");
-        var plan = await deployer.PostAsync("/swarmnet/v1/deployments/plan", """
-            {"Requests":[{"Action":"update backup-policy","Name":"data",
-              "Body":{"Stack":"shop","Repository":{"Location":"/backups","PasswordSecret":"shop_restic"}}}]}
-            """);
+        var plan = Expect(403, await deployer.PostAsync("/swarmnet/v1/stacks/shop/plan", """
+            {"Namespaces":[{"BackupPolicies":[
+              {"Spec":{"Volume":"data","Stack":"shop","Repository":{"Location":"/backups","PasswordSecret":"shop_restic"}}}]}]}
+            """));
         Assert.That(plan.Body, Does.Contain("use host-mount"));
         Assert.That(Expect(403, await deployer.PostAsync("/swarmnet/v1/stacks/shop/plan-rollback", "{}")).Message,
             Does.Contain("use host-mount"));

@@ -11,6 +11,7 @@ namespace Orchestrator.Tests.Unit.Deployments;
 public sealed class DeploymentPlanTests
 {
     private const string Route = "/swarmnet/v1/deployments/plan";
+    private const string Plan = "/swarmnet/v1/stacks/shop/plan";
     private const string Site = "deploy: { labels: { swarmnet.domain: a.test } }";
 
     private DeploymentRig _rig = null!;
@@ -95,24 +96,43 @@ public sealed class DeploymentPlanTests
             Compose("a: deploy: { replicas: 5 }", $"b: deploy: {{ mode: global, placement: {{ constraints: [{constraint}] }} }}");
     }
 
-    [TestCase("""{"Action":"update service","Namespace":"default","Name":"web","Body":{},"Optional":true}""", 403)]
-    [TestCase("""{"Action":"update service","Name":"web","Body":{}}""", 404)]
-    [TestCase("""{"Action":"remove node","Name":"manager1"}""", 400)]
-    [TestCase("""{"Action":"create service","Body":7}""", 400)]
-    [TestCase("""{"Action":"create secret"}""", 400)]
-    [TestCase("""{"Action":"remove backup-policy"}""", 400)]
-    public async Task Each_request_is_checked_as_on_its_own_route(string request, int status)
+    [TestCase("""{"Action":"remove service","Namespace":"default","Name":"web","Optional":true}""", 403)]
+    [TestCase("""{"Action":"remove service","Name":"web"}""", 404)]
+    [TestCase("""{"Action":"remove service"}""", 400)]
+    public async Task Each_removal_is_checked_as_on_its_own_route(string request, int status)
     {
         await _rig.Host.CreateServiceAsync("web");
         var user = await _rig.Host.CreateUserAsync("ann", "deployer:blue");
         var result = Expect(200, await user.PostAsync(Route, $$"""{"Requests":[{{request}}]}""")).Json["Results"]![0]!;
         Assert.That((int?)result["Status"], Is.EqualTo(status));
-        Assert.That(result["Change"], Is.Null);
     }
 
-    [TestCase("null"), TestCase("""{"Phase":"x"}"""), TestCase("""{"After":[0]}"""), TestCase("""{"Namespace":"*"}""")]
-    public async Task A_malformed_request_is_rejected(string request) =>
+    [Test]
+    public async Task The_removal_check_of_the_previous_client_changes_nothing()
+    {
+        await _rig.Host.CreateServiceAsync("web");
+        var before = _rig.Host.State;
+        var response = await _rig.Host.PostAsync(Route, $$"""
+            {"Requests":[{"Action":"remove service","Name":"{{before.ServiceNamed("web")!.Id}}","Phase":"prune","Optional":true,
+             "Force":false,"Unchanged":false}],"ListsUnappliedKeys":false,"Placement":false,"ShowValues":false}
+            """);
+        Assert.That(response.Body.Trim(), Is.EqualTo("""{"Order":[0],"Results":[{}]}"""));
+        Assert.That(_rig.Host.State, Is.SameAs(before));
+    }
+
+    [TestCase("null"), TestCase("""{"Action":"create service"}"""), TestCase("""{"Action":"remove service","Namespace":"*"}""")]
+    public async Task A_malformed_removal_is_rejected(string request) =>
         Expect(400, await _rig.Host.PostAsync(Route, $$"""{"Requests":[{{request}}]}"""));
+
+    [TestCase("node", "manager1"), TestCase("secret", "")]
+    public async Task A_removal_needs_a_known_kind_and_a_name(string kind, string name) => Expect(
+        400, await _rig.Host.PostAsync(Plan, $$"""{"Namespaces":[{"Removals":[{"Kind":"{{kind}}","Name":"{{name}}"}]}]}"""));
+
+    [Test]
+    public async Task An_object_has_the_size_limit_of_its_own_route() => Expect(413, await _rig.Host.PostAsync(Plan, $$"""
+        {"ResolveImages":"never","Namespaces":[{"Services":[{"Spec":{"Name":"web",
+         "TaskTemplate":{"ContainerSpec":{"Image":"app","Args":["{{new string('a', 5_000_000)}}"]} } } }]}]}
+        """));
 
     [Test]
     public void Completing_a_copy_of_a_body_leaves_the_original_for_the_next_run()
@@ -137,7 +157,7 @@ public sealed class DeploymentPlanTests
     [Test]
     public async Task A_validation_does_not_reach_the_engine()
     {
-        var response = await _rig.Host.PostAsync(Route, """{"Requests":[{"Action":"create network","Body":{"Name":"n","Driver":"bridge"}}]}""");
+        var response = await _rig.Host.PostAsync(Plan, """{"Namespaces":[{"Networks":[{"Name":"n","Spec":{"Name":"n","Driver":"bridge"}}]}]}""");
         Assert.That(response.Body, Does.Contain("cannot create a network of one engine"));
     }
 }

@@ -30,7 +30,7 @@ public sealed class LargeDeploymentTests
     public async Task All_files_appear_with_one_log_entry_and_with_their_events()
     {
         await UpgradeAsync();
-        var response = await DeployAsync(Config);
+        var response = await DeployAsync("Configs", Config);
         Assert.That(response.Status, Is.EqualTo(200), response.Body);
         Assert.That(_host.State.Configs.Values.Select(config => (config.Meta.Version, config.Data.Length)),
             Is.EqualTo(Enumerable.Repeat((_host.State.Index, 1_000_000), Count)));
@@ -42,9 +42,9 @@ public sealed class LargeDeploymentTests
     public async Task A_revision_that_exceeds_one_entry_is_stored_and_can_be_restored()
     {
         await UpgradeAsync();
-        Assert.That((await DeployAsync(i => Service("create", i, 'a'))).Status, Is.EqualTo(200));
+        Assert.That((await DeployAsync("Services", i => Service(i, 'a'))).Status, Is.EqualTo(200));
         Assert.That(RecordSerializer.Serialize(Revisions.Single()), Has.Length.GreaterThan(IProposer.MaxCommandBytes));
-        Assert.That((await DeployAsync(i => Service("update", i, 'b'))).Status, Is.EqualTo(200));
+        Assert.That((await DeployAsync("Services", i => Service(i, 'b'))).Status, Is.EqualTo(200));
         Assert.That(Variants(), Is.EqualTo("bbbbbbbbbb"));
 
         var response = await _host.PostAsync("/swarmnet/v1/stacks/shop/rollback?to=1", "");
@@ -62,19 +62,19 @@ public sealed class LargeDeploymentTests
     {
         await UpgradeAsync();
         _log.EntriesLeft = 3;
-        Assert.That((await DeployAsync(Config)).Status, Is.EqualTo(503));
+        Assert.That((await DeployAsync("Configs", Config)).Status, Is.EqualTo(503));
         Assert.That(_host.State.All(StoredKinds.TransactionParts), Has.Count.EqualTo(3));
         Assert.That(_host.State.Configs, Is.Empty);
         Assert.That(Revisions, Is.Empty);
     }
 
-    private static JsonObject Config(int number) => Request("create config", $"shop_c{number}", new()
+    private static JsonObject Config(int number) => Desired($"shop_c{number}", new()
     {
         ["Data"] = Convert.ToBase64String(new byte[1_000_000]),
     });
 
-    private static JsonObject Service(string verb, int number, char variant) =>
-        Request($"{verb} service", $"shop_s{number}", new()
+    private static JsonObject Service(int number, char variant) =>
+        Desired($"shop_s{number}", new()
         {
             ["TaskTemplate"] = new JsonObject
             {
@@ -87,21 +87,22 @@ public sealed class LargeDeploymentTests
             },
         });
 
-    private static JsonObject Request(string action, string name, JsonObject body)
+    private static JsonObject Desired(string name, JsonObject body)
     {
         body["Name"] = name;
         body["Labels"] = new JsonObject { ["com.docker.stack.namespace"] = "shop" };
-        return new() { ["Action"] = action, ["Name"] = name, ["Body"] = body };
+        return new() { ["Name"] = name, ["Spec"] = body };
     }
 
     private async Task UpgradeAsync() =>
         await _host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
 
-    private Task<Answer> DeployAsync(Func<int, JsonObject> request) => _host.PostAsync(
-        "/swarmnet/v1/deployments",
+    private Task<Answer> DeployAsync(string list, Func<int, JsonObject> item) => _host.PostAsync(
+        "/swarmnet/v1/stacks/shop/deploy",
         new JsonObject
         {
-            ["Stack"] = "shop", ["Requests"] = new JsonArray([.. Enumerable.Range(0, Count).Select(request)]),
+            ["ResolveImages"] = "never",
+            ["Namespaces"] = new JsonArray(new JsonObject { [list] = new JsonArray([.. Enumerable.Range(0, Count).Select(item)]) }),
         }.ToJsonString());
 
     /// <summary>Has the size limit of the Raft log.</summary>

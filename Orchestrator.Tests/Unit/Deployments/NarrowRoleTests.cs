@@ -5,10 +5,10 @@ using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 
 namespace Orchestrator.Tests.Unit.Deployments;
 
-/// <summary>A role that may neither plan nor update services still sends its own requests as a batch.</summary>
+/// <summary>A role that may neither plan nor update services still deploys the objects that it may write.</summary>
 public sealed class NarrowRoleTests
 {
-    private const string Route = "/swarmnet/v1/deployments";
+    private const string Route = "/swarmnet/v1/deployments/plan";
     private const string Stack = "/swarmnet/v1/stacks/shop";
     private const string Secret = "{ apiVersion: v1, kind: Secret, metadata: { name: db }, stringData: { password: a } }";
 
@@ -26,7 +26,7 @@ public sealed class NarrowRoleTests
     public async Task StopAsync() => await _rig.DisposeAsync();
 
     [Test]
-    public async Task A_role_that_only_writes_secrets_applies_them_in_one_batch()
+    public async Task A_role_that_only_writes_secrets_applies_them_in_one_request()
     {
         await SignInAsync("create:secret", "create:config");
         await _rig.OkAsync(Apply, Secret);
@@ -40,7 +40,7 @@ public sealed class NarrowRoleTests
         await _rig.OkAsync(Deploy, Compose("web:"));
         await SignInAsync("delete:service", "delete:network");
         await _rig.OkAsync("stack rm -d shop");
-        Assert.That(_writes[0], Is.EqualTo($"POST {Route}/plan 200"));
+        Assert.That(_writes[0], Is.EqualTo($"POST {Route} 200"));
         Assert.That(_rig.Host.State.Services, Is.Empty);
     }
 
@@ -66,7 +66,7 @@ public sealed class NarrowRoleTests
     }
 
     [Test]
-    public async Task A_role_without_any_permission_of_a_request_is_denied([Values(Route, $"{Route}/plan", $"{Stack}/plan", $"{Stack}/deploy")] string path)
+    public async Task A_role_without_any_permission_of_a_write_is_denied([Values(Route, $"{Stack}/plan", $"{Stack}/deploy")] string path)
     {
         var viewer = await _rig.Host.CreateUserAsync("ann", "viewer:blue");
         Expect(403, await viewer.PostAsync(path, """{"Stack":"shop"}"""));

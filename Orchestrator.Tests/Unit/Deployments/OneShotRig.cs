@@ -83,9 +83,14 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
     /// <summary>As version 0.5 did: the migration keeps its newer spec.</summary>
     public async Task RollBackOnlySiteAsync(ulong revision)
     {
-        string[] steps = [$"begin?rollback={revision}", $"restore?to={revision}&kind=service&name=shop_web", $"finish?rollback={revision}"];
-        foreach (var step in steps)
-            Assert.That((await commands.Host.PostAsync($"/swarmnet/v1/stacks/shop/{step}", "")).Status, Is.EqualTo(200));
+        var outcome = await commands.RunAsync("service rollback -d shop_web", "");
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        var history = new StackRevisions(State, "shop");
+        Plane.Apply(Change.Create(history.Snapshot(new()
+        {
+            Stack = "shop", Number = StackRevisions.NumberAfter(history.All), Meta = ObjectMeta.New(Plane.Now),
+            RollbackTo = revision, Deployment = new() { StartedAt = Plane.Now, Services = ["shop_web"] },
+        })));
         Run();
     }
 

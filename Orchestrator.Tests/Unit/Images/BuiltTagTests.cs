@@ -302,7 +302,7 @@ public sealed class BuiltTagTests
         var image = await PushAsync(_isShared ? _tag : PrivateImages.NameOf("blue", _tag), version, TagOrigins.Build);
         if (_isShared)
         {
-            await SubmitAsOlderClientAsync(stack, image);
+            await DeploySharedBuildAsync(stack, image);
             await FinishAsync(stack, succeeds);
             return;
         }
@@ -320,13 +320,12 @@ public sealed class BuiltTagTests
         await FinishAsync(stack, succeeds);
     }
 
-    private async Task SubmitAsOlderClientAsync(string stack, string image)
+    private async Task DeploySharedBuildAsync(string stack, string image)
     {
-        var stored = State.ServiceNamed($"{stack}_web");
-        var response = await _rig.Host.PostAsync("/ns/blue/swarmnet/v1/deployments", $$"""
-            {"Stack":"{{stack}}","BuiltImages":["{{image}}"],"Requests":[{"Action":"{{(stored is null ? "create" : "update")}} service",
-             "Name":"{{stack}}_web","Body":{"Name":"{{stack}}_web","TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} },
-               "Labels":{"{{StackLabels.Namespace}}":"{{stack}}","{{StackLabels.Image}}":"{{_tag}}"} } }]}
+        var response = await _rig.Host.PostAsync($"/ns/blue/swarmnet/v1/stacks/{stack}/deploy", $$"""
+            {"BuiltImages":{"{{image}}":{} },"Namespaces":[{"Services":[{"Spec":{
+              "Name":"{{stack}}_web","TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} },
+              "Labels":{"{{StackLabels.Namespace}}":"{{stack}}","{{StackLabels.Image}}":"{{_tag}}"} } }]}]}
             """);
         Assert.That(State.ServiceNamed($"{stack}_web")?.Spec.Template.Container.Image, Is.EqualTo(image), response.Body);
     }

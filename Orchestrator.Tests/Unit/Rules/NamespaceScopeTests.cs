@@ -18,7 +18,7 @@ public sealed class NamespaceScopeTests
     {
         ["Certificates/DnsDomainWrites.cs"] = "resolves the secrets of settings that need a cluster-wide role",
         ["Common/LeaderVerdicts.cs"] = "reads only the index of the state",
-        ["Deployments/DeploymentRoutes.cs"] = "only compares the dry run's state before and after a request",
+        ["Deployments/DeploymentWrite.cs"] = "only compares the dry run's state before and after a write",
         ["Deployments/DryRunCluster.cs"] = "copies the state for handlers, which scope it",
         ["Deployments/Planning/StackChanges.cs"] = "reads the row of a namespace in which the caller has a role",
         ["Deployments/Planning/StackStateEndpoints.cs"] = "scopes each namespace, after checking the caller's permissions in it",

@@ -10,6 +10,8 @@ namespace Orchestrator.Tests.Unit.Secrets;
 [TestFixture("config", "Config")]
 public sealed class ConcurrentRotationTests(string kind, string field)
 {
+    private const string Owner = "\"Labels\":{\"com.docker.stack.namespace\":\"shop\"}";
+
     private ApiHost _host = null!;
     private FileId _first;
 
@@ -22,7 +24,7 @@ public sealed class ConcurrentRotationTests(string kind, string field)
     {
         _host = await ApiHost.StartManagerAsync();
         await _host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);
-        var created = Expect(201, await _host.PostAsync($"/{kind}s/create", """{"Name":"key","Data":"eA=="}"""));
+        var created = Expect(201, await _host.PostAsync($"/{kind}s/create", $$"""{"Name":"key","Data":"eA==",{{Owner}} }"""));
         _first = new FileId((string)created.Json["ID"]!);
     }
 
@@ -76,7 +78,7 @@ public sealed class ConcurrentRotationTests(string kind, string field)
             Changes = FileVersions.RotationChanges(_host.State, first, first with { Id = new("second") }, default),
         };
         if (isDeployment)
-            await DeployAsync($$"""{"Action":"create service","Name":"web","Body":{{Spec()}} }""");
+            await DeployAsync($$"""{"Services":[{"Spec":{{Spec()}} }]}""");
         else
             Expect(201, await _host.PostAsync("/services/create", Spec()));
         Assert.That(UsedVersion, Is.EqualTo(2));
@@ -90,7 +92,7 @@ public sealed class ConcurrentRotationTests(string kind, string field)
         var web = new Service { Id = new("webid"), Meta = ApiHost.Now(), Spec = model.Spec with { Name = "web" } };
         _host.Proposer.Meanwhile = () => new() { Changes = Revisions.First(_host.State, web) };
         if (isDeployment)
-            await DeployAsync($$"""{"Action":"rotate {{kind}}","Name":"key","Body":{"Data":"eQ=="} }""");
+            await DeployAsync($$"""{"{{field}}s":[{"Name":"key","Spec":{"Name":"key","Data":"eQ==",{{Owner}} } }]}""");
         else
             await RotateAsync();
         Assert.That(UsedVersion, Is.EqualTo(2));
@@ -115,6 +117,6 @@ public sealed class ConcurrentRotationTests(string kind, string field)
     private async Task UpdateAsync(string query = "") =>
         Expect(200, await _host.PostAsync($"/services/web/update?version={Web.Meta.Version}{query}", Spec()));
 
-    private async Task DeployAsync(string request) => Expect(
-        200, await _host.PostAsync("/swarmnet/v1/deployments", $$"""{"Stack":"shop","Requests":[{{request}}]}"""));
+    private async Task DeployAsync(string objects) => Expect(200, await _host.PostAsync(
+        "/swarmnet/v1/stacks/shop/deploy", $$"""{"ResolveImages":"never","Namespaces":[{{objects}}]}"""));
 }

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Unit.Deployments;
@@ -173,24 +172,6 @@ public sealed class ManualChangeTests
         await _cluster.OkAsync(command, objects.Replace("app:1", "app:2", StringComparison.Ordinal));
         Assert.That(RulesOf(service), Does.Contain("allow-from=none"));
         Assert.That(_cluster.State.In("").SecretNamed(name)!.Data.ToArray(), Is.EqualTo("fresh"u8.ToArray()));
-    }
-
-    [Test]
-    public async Task A_batch_of_requests_keeps_manual_changes()
-    {
-        await DeployAsync();
-        var spec = (await _cluster.OkAsync("service inspect --format '{{json .Spec}}' shop_web")).Trim();
-        await ChangeAsync();
-        var batch = $$"""
-            {"Stack": "shop", "Requests": [
-              {"Action": "rotate secret", "Name": "shop_key", "Body": {"Data": "bGVha2Vk"} },
-              {"Action": "update service", "Name": "shop_web", "Query": {"deploy": "true"}, "Body": {{spec}} }]}
-            """;
-        using var client = new HttpClient();
-        using var response = await client.PostAsync(
-            $"{_cluster.Host.Address.TrimEnd('/')}/swarmnet/v1/deployments", JsonContent.Create(JsonNode.Parse(batch)));
-        Assert.That(await response.Content.ReadAsStringAsync(), Does.Contain("kept secret").And.Contain("kept the access rules"));
-        Assert.That((Rules, Key), Is.EqualTo((Users, "fresh")));
     }
 
     [Test]

@@ -153,9 +153,13 @@ public sealed class RevisionOriginTests
     [Test]
     public async Task The_manager_limits_the_texts_and_the_table_has_no_control_characters()
     {
-        Expect(400, await _rig.Host.PostAsync($"{Stack}/begin?rollback=0&commit=main", ""));
-        var query = $"commit={new string('a', 40)}&subject=%1B[2Jx%0Ay{new string('z', 300)}&login=%1B[2J{new string('b', 300)}";
-        Expect(200, await _rig.Host.PostAsync($"{Stack}/begin?rollback=0&{query}", ""));
+        var document = $$"""
+            {"Commit":{"Id":"ID","Subject":"\u001B[2Jx\ny{{new string('z', 300)}}"},"ClientLogin":"\u001B[2J{{new string('b', 300)}}",
+             "ResolveImages":"never","Namespaces":[{"Services":[{"Spec":{"Name":"shop_web",
+              "Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ContainerSpec":{"Image":"app"} } } }]}]}
+            """;
+        Expect(400, await _rig.Host.PostAsync($"{Stack}/deploy", document));
+        Expect(200, await _rig.Host.PostAsync($"{Stack}/deploy", document.Replace("ID", new string('a', 40), StringComparison.Ordinal)));
         var revision = (await HistoryAsync())[0]!;
         Assert.That((((string)revision["Commit"]!["Subject"]!).Length, ((string)revision["ClientLogin"]!).Length), Is.EqualTo((200, 64)));
         Assert.That((await _rig.RunAsync("stack history shop")).Out, Does.Contain(": x yzz").And.Not.Contain("\e"));

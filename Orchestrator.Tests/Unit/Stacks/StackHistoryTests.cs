@@ -59,19 +59,18 @@ public sealed class StackHistoryTests
     }
 
     [Test]
-    public async Task An_interrupted_client_that_sends_single_requests_leaves_no_target([Values] bool isRepeated)
+    public async Task A_stored_unfinished_revision_is_no_target()
     {
         await DeployAsync(1);
-        Expect(200, await _cluster.Host.PostAsync($"{Route}/begin?rollback=0", ""));
+        await _cluster.Host.ApplyAsync(
+            Change.Create(new StackRevision { Stack = "shop", Number = 2, Meta = ApiHost.Now(), IsUnfinished = true }));
         await _cluster.OkAsync("service update -d --no-resolve-image --image web:2 shop_web");
         Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 unfinished"));
-        if (isRepeated)
-            Expect(200, await _cluster.Host.PostAsync($"{Route}/finish?rollback=0", ""));
         await _cluster.Host.CompleteDeploymentsAsync();
         await _cluster.OkAsync(Rollback);
         await _cluster.Host.CompleteDeploymentsAsync();
         AssertVersion(1);
-        Assert.That(await StatusesAsync(), Is.EqualTo($"1 deployed, 2 {(isRepeated ? "deployed" : "failed")}, 3 deployed"));
+        Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 failed, 3 deployed"));
     }
 
     [Test]
@@ -228,7 +227,8 @@ public sealed class StackHistoryTests
         Assert.That(State.All(StoredKinds.StackRevisions), Is.Not.Empty);
         await _cluster.OkAsync("network rm shop_default");
         await _cluster.Host.CreateNamespaceAsync("blue");
-        Expect(200, await _cluster.Host.PostAsync($"/ns/blue{Route}/begin?rollback=0", ""));
+        await _cluster.Host.ApplyAsync(
+            Change.Create(new StackRevision { Stack = "shop", Namespace = "blue", Number = 1, Meta = ApiHost.Now() }));
         await _cluster.OkAsync("namespace rm blue");
         Assert.That(State.All(StoredKinds.StackRevisions), Is.Empty);
     }
@@ -242,7 +242,7 @@ public sealed class StackHistoryTests
         var limited = await _cluster.Host.CreateUserAsync("ann", "services:default");
         var stranger = await _cluster.Host.CreateUserAsync("bob", "deployer:blue");
         var deployer = await _cluster.Host.CreateUserAsync("eve", "deployer:default");
-        string[] routes = [$"{Route}/plan-rollback", $"{Route}/restore?to=1&kind=secret&name=shop_token"];
+        string[] routes = [$"{Route}/plan-rollback", $"{Route}/rollback?to=1"];
         var bodies = Expect(200, await deployer.GetAsync($"{Route}/revisions")).Body;
         foreach (var route in routes)
         {

@@ -1,7 +1,7 @@
 namespace Orchestrator.Contracts;
 
 /// <summary>A stack as its files describe it. A manager compares it with one snapshot of the cluster.</summary>
-public sealed record DesiredStackDto : DeploymentOptions
+public sealed record DesiredStackDto
 {
     public const int MaxBytes = 128 * 1024 * 1024;
 
@@ -52,6 +52,24 @@ public sealed record DesiredStackDto : DeploymentOptions
 
     /// <summary>The volumes that must get the uploaded project files, or else the deployment fails.</summary>
     public IReadOnlyList<string>? PopulatedVolumes { get; set; }
+
+    /// <summary>Also report where the tasks of new services would run.</summary>
+    public bool Placement { get; set; }
+
+    /// <summary>Report changed variables with their values. This needs the permission to update services.</summary>
+    public bool ShowValues { get; set; }
+
+    /// <summary>The Raft index (<see cref="FeaturesDto.Index"/>) from before the client read the stack, if it has. The
+    /// request fails with <c>deployment_outdated</c> if another deployment has changed the stack since.</summary>
+    public ulong? Basis { get; set; }
+
+    public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
+
+    /// <summary>For the history: the Git commit of the deployed files.</summary>
+    public GitCommitDto? Commit { get; set; }
+
+    /// <summary>For the history: the login name on the client's host. Ignored for an authenticated user.</summary>
+    public string? ClientLogin { get; set; }
 }
 
 public sealed record BuiltImageDto

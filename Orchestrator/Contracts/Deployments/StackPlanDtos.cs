@@ -45,7 +45,7 @@ public sealed record NamespacePlanDto
 /// <summary>What a client must know to decide which project paths it uploads.</summary>
 public sealed record ProjectStateDto
 {
-    /// <summary>For <see cref="DeploymentOptions.Basis"/>.</summary>
+    /// <summary>For <see cref="DesiredStackDto.Basis"/>.</summary>
     public ulong Index { get; set; }
 
     public IReadOnlyList<ServiceDto> Services { get; set; } = [];
@@ -68,7 +68,7 @@ public sealed record ProjectStateDto
 /// <summary>What a client must know to translate Kubernetes manifests.</summary>
 public sealed record ManifestStateDto
 {
-    /// <summary>For <see cref="DeploymentOptions.Basis"/>.</summary>
+    /// <summary>For <see cref="DesiredStackDto.Basis"/>.</summary>
     public ulong Index { get; set; }
 
     /// <summary>The namespace of the request.</summary>

@@ -93,10 +93,10 @@ public sealed record StackChangeDto
 
     public IReadOnlyList<string>? Warnings { get; set; }
 
-    /// <inheritdoc cref="DeploymentResultDto.Differences"/>
+    /// <summary>Describes those of the warnings that Docker Compose would not need.</summary>
     public IReadOnlyList<ComposeDifferenceDto>? Differences { get; set; }
 
-    /// <inheritdoc cref="DeploymentResultDto.Deferred"/>
+    /// <summary>The leader removes the object when the deployment's services are ready.</summary>
     public bool Deferred { get; set; }
 
     public bool IsChange() => Action is not (None or Refresh);
@@ -131,16 +131,9 @@ public sealed record StackRollbackDto
         : [];
 }
 
-public sealed record IgnoredHostAccessDto
-{
-    /// <summary>Values of the daemon setting <c>allow-host-access</c>.</summary>
-    public IReadOnlyList<string> Ignored { get; set; } = [];
-}
-
 [JsonSerializable(typeof(IReadOnlyList<StackRevisionDto>))]
 [JsonSerializable(typeof(StackRollbackDto))]
 [JsonSerializable(typeof(StackSourceDto))]
-[JsonSerializable(typeof(IgnoredHostAccessDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class StackHistoryJson : JsonSerializerContext
 {

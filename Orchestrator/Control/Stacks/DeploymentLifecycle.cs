@@ -69,15 +69,10 @@ public static class DeploymentLifecycle
     {
         var lastGood = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
             .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
-        var target = earlier.FirstOrDefault(item => item.Number == current.RollbackTo);
-        var changed = current.Services.Select(item => item.Spec).Where(spec => !WasSkipped(spec))
+        var changed = current.Services.Select(item => item.Spec)
             .Where(spec => !lastGood.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
         var deployment = new Deployment { StartedAt = now, Services = [.. changed.Select(spec => spec.Name)] };
         return current with { Deployment = deployment };
-
-        // A rollback leaves a service that runs only once, such as a database migration, as it is, even if it failed.
-        bool WasSkipped(ServiceSpec spec) => target is not null && OneShots.RunsToCompletion(spec)
-            && !target.Services.Any(old => StackObjects.AreSame(old.Spec, spec));
     }
 
     /// <summary>Advances the stack's oldest active deployment that can make progress.</summary>

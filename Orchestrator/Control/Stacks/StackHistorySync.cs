@@ -12,7 +12,7 @@ public static class StackHistorySync
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
         var history = new StackRevisions(state, stack);
-        // "swarmnet apply" keeps no history. An unfinished revision is recorded once its client has sent all changes.
+        // "swarmnet apply" keeps no history. An unfinished revision stays until the next deployment or rollback.
         if (stack == StackLabels.Applied || history.Unfinished is not null)
             return [];
         if (objects.Services.FirstOrDefault() is not { } anyService)
@@ -29,7 +29,7 @@ public static class StackHistorySync
         var history = new StackRevisions(context.State, stack);
         var revisions = history.HasExternalChanges
             ? WithExternalRevision(context, history)
-            : new StepwiseRevisions(context.State, stack).HistoryUpToNow(context.Now); // ends an unfinished revision
+            : WithoutUnfinishedRevision(history, context.Now);
         return [.. history.ChangesToStore(revisions.ConvertAll(WithOutcome))];
 
         StackRevision WithOutcome(StackRevision revision) => revision.Deployment?.State == DeploymentState.Running
@@ -44,6 +44,18 @@ public static class StackHistorySync
         if (new StackRevisions(state, stack).Unfinished is not null)
             return state;
         return StateStore.After(state, new() { Changes = Sync(context, stack) }, out _)!.In(state.Scope!);
+    }
+
+    /// <summary>The finished revisions, followed by one for the changes of an interrupted client, if any.</summary>
+    private static List<StackRevision> WithoutUnfinishedRevision(StackRevisions history, DateTimeOffset now)
+    {
+        var finished = history.FinishedWithFailureMarked(now);
+        if (history.Unfinished is not { } interrupted || !history.HasUnrecordedChanges())
+            return finished;
+        var added = history.Snapshot(interrupted);
+        // An interrupted deployment always counts as failed. After a rollback, the services decide.
+        var hasFailed = interrupted.RollbackTo is null || history.Untracked.HasFailedUpdate(added);
+        return [.. finished, hasFailed ? added with { HasFailed = true } : added];
     }
 
     /// <summary>The history with a new external revision at its end. That replaces the previous external revision if

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Stacks;
 /// objects. Each service also has its own, separate revision number. Pure; one instance per decision.</summary>
 /// <remarks>Normally a revision has a <c>Deployment</c>, which tracks its rollout and outcome. Three kinds are special:
 /// - An external revision records changes that were made outside a deployment, as by <c>service update</c>.
-/// - An unfinished revision has no snapshot yet, because a client is still sending its changes one by one.
+/// - An unfinished revision has no snapshot. It is an older record of an interrupted deployment or rollback.
 /// - An untracked revision is an older record without a <c>Deployment</c>. See <see cref="UntrackedRevisions"/>.
 /// </remarks>
 /// <param name="state">the view of the stack's namespace</param>
@@ -58,7 +58,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             .All(spec => known[spec.Name].Any(old => TemplateIdentity.AreSameVersion(old, spec)));
     }
 
-    /// <summary>Whether a client is still sending the changes of the service's stack one by one.</summary>
+    /// <summary>Whether the newest revision of the service's stack is unfinished.</summary>
     public static bool IsUnfinished(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } name
         && new StackRevisions(state.In(service.Namespace), name).Unfinished is not null;
 

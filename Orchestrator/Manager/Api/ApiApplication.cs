@@ -96,7 +96,7 @@ public static class ApiApplication
         new RebalanceEndpoints(context).Map(app);
         new NodeEndpoints(context).Map(app);
         new ServiceEndpoints(context).Map(app);
-        new DeploymentEndpoints(context).Map(app);
+        new RemovalCheckEndpoint(context).Map(app);
         new DesiredStackEndpoints(context).Map(app);
         new StackStateEndpoints(context).Map(app);
         new TaskEndpoints(context).Map(app);

@@ -19,21 +19,13 @@ internal static class ExtensionRoutes
             Response = RouteBody.Of(ExtensionJson.Wire.AdmissionReviewDto),
             Errors = [400],
         },
-        new("POST /swarmnet/v1/deployments/plan", "planDeployment", "Validate and order the requests of a deployment")
+        new("POST /swarmnet/v1/deployments/plan", "planDeployment", "Validate the removal of services")
         {
-            Description = "The requests run against a copy of the state, with the caller's permissions. Nothing is stored. "
-                + "The permission of any route that a request can name also admits the caller.",
+            Description = "Each request has the `Action` `remove service`, and runs against a copy of the state with the "
+                + "caller's permissions. Nothing is stored. Any permission that admits `planStack` admits the caller.",
             Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
             Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
             Errors = [400],
-        },
-        new("POST /swarmnet/v1/deployments", "submitDeployment", "Store the requests of a deployment as one change")
-        {
-            Description = "Each request needs the permission of its own route, and any such permission admits the caller. If `Order` is empty, `Results` has the refusals "
-                + "and nothing was stored. Otherwise follow each of `Revisions` with `getDeployment`.",
-            Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
-            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
-            Errors = [400, 409],
         },
         new("GET /swarmnet/v1/secret-drivers", "listSecretDrivers", "List the enabled secret provider plugins")
         {

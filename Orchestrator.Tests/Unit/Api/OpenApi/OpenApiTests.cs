@@ -69,9 +69,7 @@ public sealed class OpenApiTests
         await PopulateAsync();
         if (route.EndsWith("/replacement", StringComparison.Ordinal))
             await _host.SendAsync("DELETE", "/nodes/web?force=1");
-        var query = route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "";
-        if (route.EndsWith("/deployment", StringComparison.Ordinal))
-            query = "?revision=1";
+        var query = route.EndsWith("/deployment", StringComparison.Ordinal) ? "?revision=1" : "";
         if (route.EndsWith("/source", StringComparison.Ordinal))
         {
             await _host.Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, default);

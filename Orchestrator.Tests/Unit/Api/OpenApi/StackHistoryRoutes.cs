@@ -8,9 +8,6 @@ internal static class StackHistoryRoutes
 
     private static readonly RouteParameter Stack = new("id", "Name of the stack.");
 
-    private static readonly RouteParameter Rollback =
-        new("rollback", "Number of the revision that is restored, or 0 for a deployment.", "integer", Required: true);
-
     private static readonly RouteParameter Login = new("login", "For the history: the login name on the client's host.");
 
     public static RouteRow[] Rows { get; } =
@@ -82,50 +79,12 @@ internal static class StackHistoryRoutes
             Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
             Errors = [400, 404, 409],
         },
-        new($"POST {Path}/begin", "beginStackRevision", "Open a revision before changing a stack")
-        {
-            Description = "To prune a secret or config and keep it for rollbacks, delete it with `retain=1`.",
-            Parameters =
-            [
-                Stack, Rollback, new("others", "The deployment's other namespaces, separated by commas."), Login,
-                new("commit", "For the history: the full ID of the project's Git commit."), new("subject", "The commit's subject."),
-                new("dirty", "The project has uncommitted changes.", "boolean"),
-            ],
-            Errors = [400, 404],
-        },
-        new($"POST {Path}/finish", "finishStackRevision", "Record the present objects of a stack")
-        {
-            Parameters = [Stack, Rollback], Errors = [400],
-        },
         new($"POST {Path}/plan-rollback", "planStackRollback", "Validate a rollback and list its changes")
         {
-            Description = "Nothing is stored. Send removals to the objects' own routes, and other changes to `restore`.",
+            Description = "Nothing is stored. Pass `Id` as `plan` to `rollBackStack` to apply exactly this plan.",
             Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer")],
             Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
             Errors = [400, 404, 409],
-        },
-        new($"POST {Path}/restore", "restoreStackObject", "Restore one object from a revision of a stack")
-        {
-            Description = "The caller also needs the permission to create or update the object.",
-            Parameters =
-            [
-                Stack, new("to", "Number of the revision.", "integer", Required: true),
-                new("kind", "`service`, `service-name`, `secret`, `config` or `network`.", Required: true),
-                new("name", "Name of the object.", Required: true),
-            ],
-            Response = RouteBody.Of(WireJson.Default.ServiceUpdateResponseDto),
-            Errors = [400, 404, 409],
-        },
-        new("GET /swarmnet/v1/services/{id}/ignored-host-access", "getIgnoredHostAccess",
-            "List the host access that a deployment omits for a service that was stored without it")
-        {
-            Parameters =
-            [
-                new("id", "Name, ID or ID prefix of the service."),
-                new("requested", "`privileged`, `devices` or `host-pid`, separated by commas.", Required: true),
-            ],
-            Response = RouteBody.Of(StackHistoryJson.Wire.IgnoredHostAccessDto),
-            Errors = [400, 404],
         },
     ];
 }

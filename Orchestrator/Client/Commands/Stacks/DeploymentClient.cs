@@ -68,9 +68,9 @@ internal static class DeploymentClient
         return api.GetAsync($"/swarmnet/v1/manifest-state?{query}", () => DeploymentJson.Wire.ManifestStateDto, ct);
     }
 
-    public static Task<DeploymentPlanDto> ValidateBatchAsync(
-        this ApiClient api, DeploymentDto batch, CancellationToken ct) =>
+    public static Task<DeploymentPlanDto> ValidateRemovalsAsync(
+        this ApiClient api, DeploymentDto removals, CancellationToken ct) =>
         api.PostAsync(
-            "/swarmnet/v1/deployments/plan", ApiBody.Of(batch, DeploymentJson.Wire.DeploymentDto),
+            "/swarmnet/v1/deployments/plan", ApiBody.Of(removals, DeploymentJson.Wire.DeploymentDto),
             DeploymentJson.Wire.DeploymentPlanDto, ct);
 }

@@ -145,11 +145,11 @@ internal static class StackRemove
     {
         var requests = services.Select(service => new DeploymentRequestDto
         {
-            Action = "remove service", Name = service.Id, Phase = DeploymentPhases.Prune, Optional = true,
+            Action = DeploymentRequestDto.RemoveService, Name = service.Id, Optional = true,
         });
         // A caller who may remove no service gets the error of each removal instead.
         var plan = services.Count == 0 ? null : await OptionalCall.TryAsync(
-            () => cli.Api.ValidateBatchAsync(new() { Requests = [.. requests] }, ct), e => e.Status == 403);
+            () => cli.Api.ValidateRemovalsAsync(new() { Requests = [.. requests] }, ct), e => e.Status == 403);
         var errors = services.Zip(plan?.Results ?? []).Where(pair => pair.Second.Error?.Code == ErrorCodes.InUse)
             .Select(pair => $"removing service {pair.First.Spec.Name}: {pair.Second.Error!.Message}").ToList();
         if (errors.Count > 0)

@@ -10,7 +10,7 @@ using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>One attempt to store a stack's deployment or rollback. Its API writes are staged in a
+/// <summary>One attempt to store a stack's deployment or rollback. Its writes are staged in a
 /// private copy of the state, with the caller's permissions. The staged writes are committed as one Raft transaction,
 /// together with a stack revision (like a Helm release revision). Afterwards the leader performs the rollout, and
 /// prunes the objects that the stack no longer defines.</summary>
@@ -33,7 +33,7 @@ internal sealed class DeploymentCommit(DeploymentRun run, DryRunCluster dryRun, 
     /// <returns>false after a conflict with a concurrent change</returns>
     public async Task<bool> TryStoreAsync(WriteOrder order, ILookup<string, string> services, CancellationToken ct)
     {
-        var (revision, removals) = (desired.Revision, await DeferRemovalsAsync(order, services));
+        var (revision, removals) = (desired.Revision, await DeferRemovalsAsync(order, services, ct));
         foreach (var ns in _namespaces)
         {
             var before = dryRun.Start.In(ns);
@@ -41,7 +41,7 @@ internal sealed class DeploymentCommit(DeploymentRun run, DryRunCluster dryRun, 
             // A caller who may not update services affects one-shots only through a rotation.
             var release = run.ReleaseOf(dryRun, desired, ns, run.MayUpdateServicesIn(ns) ? services[ns] : []);
             var oneShots = await OneShotWrites.StageAsync(dryRun, ns, release, ct);
-            if (!run.MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
+            if (!run.MayUpdateServicesIn(ns)) // the steps below change and describe services that no write names
                 continue;
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
             dryRun.Apply(new CutoverPlanner(before, dryRun.State.In(ns), _stack).Plan([.. services[ns]]));
@@ -62,7 +62,7 @@ internal sealed class DeploymentCommit(DeploymentRun run, DryRunCluster dryRun, 
     /// <summary>Takes the prune writes out of the transaction, so that old objects stay until the rollout ends. An
     /// object is still removed at once if its namespace has no rollout to wait for.</summary>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
-        WriteOrder order, ILookup<string, string> services)
+        WriteOrder order, ILookup<string, string> services, CancellationToken ct)
     {
         var deferringNamespaces = _namespaces.Where(ns => run.RecordsRevisionIn(ns)
             && Pruning.MustWaitFor(dryRun.Start.In(ns), dryRun.State.In(ns), _stack, services[ns])).ToList();
@@ -79,7 +79,7 @@ internal sealed class DeploymentCommit(DeploymentRun run, DryRunCluster dryRun, 
                 removals.Add((write.Namespace, removal));
             }
             else if (rejection is null)
-                await write.RunAsync(dryRun.Manager); // the write is not deferred, so stage it again
+                await write.RunAsync(dryRun.Manager, ct); // the write is not deferred, so stage it again
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }

@@ -20,7 +20,7 @@ internal interface IStackWrites
     IEnumerable<string> StackNamespaces { get; }
 
     /// <summary>The names of the services that must become ready, by namespace.</summary>
-    /// <param name="rejections">the errors of optional writes, by index</param>
+    /// <param name="rejections">the tolerated errors, by index</param>
     ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections);
 
     /// <summary>Runs after the writes are staged, and before anything is stored.</summary>
@@ -34,6 +34,8 @@ internal interface IStackWrites
 /// <param name="IsSubmission">false stores nothing</param>
 internal sealed record DeploymentRun(ManagerContext Manager, string Stack, bool IsSubmission)
 {
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(5);
+
     /// <summary>The <see cref="PlanIdentity"/> that the plan must have; null accepts any.</summary>
     public string? ExpectedPlan { get; init; }
 
@@ -41,6 +43,21 @@ internal sealed record DeploymentRun(ManagerContext Manager, string Stack, bool 
     public BuiltTagLookup? Tags { get; init; }
 
     public IReadOnlyList<ProjectFiles> Files { get; init; } = [];
+
+    public static async Task<T> WithDeadlineAsync<T>(
+        HttpContext http, ManagerContext manager, Func<CancellationToken, Task<T>> run)
+    {
+        using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
+        try
+        {
+            return await run(deadline.Token);
+        }
+        catch (OperationCanceledException) when (deadline.HasExpired)
+        {
+            throw ApiException.Unavailable($"the deployment was not validated within {MaxDuration.TotalMinutes:0} "
+                + "minutes: split it, or check the admission plugins with swarmnet plugin ls");
+        }
+    }
 
     /// <param name="namespaces">those of the stack's objects; the default one is the empty string</param>
     /// <param name="describe">lists the writes for the state of one attempt</param>
@@ -54,7 +71,7 @@ internal sealed record DeploymentRun(ManagerContext Manager, string Stack, bool 
             foreach (var ns in IsSubmission ? namespaces.Where(RecordsRevisionIn) : [])
                 dryRun.Apply(StackHistorySync.Sync(dryRun.ContextIn(ns), Stack)); // drift gets its own revision first
             var desired = await describe(dryRun);
-            // A preview keeps no pruned service, because a client may send its order one request at a time.
+            // A preview keeps no pruned service, so that its order also works as single requests.
             var search = new WriteOrder(dryRun, desired.Writes) { MayTakeOverRoutes = IsSubmission };
             var order = await search.FindAsync(ct);
             var outcome = new DeploymentOutcome(order, search.Rejections, dryRun.Start, dryRun.State);

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Control.Stacks;
@@ -16,13 +15,13 @@ internal static class PlanIdentity
         Add($"{plan.Revision.Stack} {plan.Revision.RollbackTo}");
         foreach (var write in plan.Writes)
         {
-            var state = before.In(write.Namespace);
+            var (state, operation) = (before.In(write.Namespace), write.Operation);
             var (service, policy) =
                 (state.ServiceNamed(write.Name), state.BackupPolicyNamed(write.Namespace, write.Name));
-            Add($"{write.Namespace} {write.Name} {write.Action} {service?.Id} {service?.Revision} "
+            Add($"{write.Namespace} {write.Name} {operation.Action} {operation.Kind} {service?.Id} {service?.Revision} "
                 + $"{state.SecretNamed(write.Name)?.Meta.Version} {state.ConfigNamed(write.Name)?.Meta.Version} "
                 + $"{state.Named(StoredKinds.ServiceNames, write.Name)?.Meta.UpdatedAt.UtcTicks}");
-            hash.AppendData(write.Body is { } body ? JsonMarshal.GetRawUtf8Value(body) : []);
+            hash.AppendData(operation.SerializeContent());
             hash.AppendData(policy is null ? [] : RecordSerializer.Serialize(RecordedBackupPolicy.Of(policy)));
         }
         foreach (var verdict in verdicts)

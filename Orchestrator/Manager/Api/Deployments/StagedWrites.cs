@@ -44,8 +44,8 @@ internal sealed class StagedWrites(DryRunCluster dryRun, IReadOnlyList<Deploymen
         }
     }
 
-    /// <summary>A rejected optional write does not block the deployment. It changes no state, but is listed in both
-    /// <see cref="Order"/> and <see cref="Rejections"/>, so that the client can report its error.</summary>
+    /// <summary>A rejected write that tolerates errors does not block the others. It changes no state, but is listed in
+    /// both <see cref="Order"/> and <see cref="Rejections"/>, so that its error can be reported.</summary>
     /// <exception cref="ApiException">an admission plugin is unavailable</exception>
     public async Task<bool> TryStageAsync(int index, CancellationToken ct)
     {
@@ -56,7 +56,7 @@ internal sealed class StagedWrites(DryRunCluster dryRun, IReadOnlyList<Deploymen
         var before = Save();
         try
         {
-            await writes[index].RunAsync(dryRun.Manager);
+            await writes[index].RunAsync(dryRun.Manager, ct);
             _rejections.Remove(index);
         }
         catch (Exception e) when (e is not OperationCanceledException
@@ -64,7 +64,7 @@ internal sealed class StagedWrites(DryRunCluster dryRun, IReadOnlyList<Deploymen
         {
             RollBackTo(before); // a write may consist of several transactions
             _rejections[index] = rejection;
-            if (!writes[index].IsOptional)
+            if (writes[index].Tolerates is null)
                 return false;
         }
         _order.Add(index);

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Gateway;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>Finds an order in which all API writes of a deployment are accepted, by trying them on a private copy of
+/// <summary>Finds an order in which all writes of a deployment are accepted, by trying them on a private copy of
 /// the cluster state. A write is identified by its index.</summary>
 /// <remarks>The phases normally run in this order: change (creations and updates), prune (removals), finish. A change
 /// can be blocked by an object that is pruned later. For example, a renamed service needs the port of the old one. Only
@@ -24,8 +24,8 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
     /// <exception cref="ApiException">an admission plugin is unavailable</exception>
     public async Task<IReadOnlyList<int>?> FindAsync(CancellationToken ct)
     {
-        var removals = InPhase(DeploymentPhases.Prune);
-        var blocked = await _staged.StageAllAsync(InPhase(DeploymentPhases.Change), ct);
+        var removals = InPhase(WritePhase.Prune);
+        var blocked = await _staged.StageAllAsync(InPhase(WritePhase.Change), ct);
         if (blocked.Count > 0)
         {
             // Services that get a login together can block each other, so from here on only the result is checked.
@@ -41,7 +41,7 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
         if (blocked.Count > 0 && !await TryStageWithEarlyRemovalsAsync(blocked, removals, ct))
             return null;
         _beforePruning = _staged.Save();
-        var rejected = await _staged.StageAllAsync([.. Unstaged(removals), .. InPhase(DeploymentPhases.Finish)], ct);
+        var rejected = await _staged.StageAllAsync([.. Unstaged(removals), .. InPhase(WritePhase.Finish)], ct);
         return rejected.Count == 0 && AcceptFinalRoutes() ? [.. _staged.Order] : null;
     }
 
@@ -58,7 +58,7 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
         var written = (
             from index in _staged.Order.Reverse()
             let service = dryRun.State.In(writes[index].Namespace).ServiceNamed(writes[index].Name)
-            where service is not null && writes[index].RemovedKind is null
+            where service is not null && writes[index].Operation is not ObjectWrite.Removal
             select (Index: index, Service: service)).DistinctBy(write => write.Service.Id).ToList();
         var refusals = BypassAdmission.RouteRefusals(
             dryRun.Manager, dryRun.Start, dryRun.State, written.Select(write => write.Service));
@@ -67,7 +67,7 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
         return refusals.Count == 0;
     }
 
-    private List<int> InPhase(string phase) =>
+    private List<int> InPhase(WritePhase phase) =>
         [.. Enumerable.Range(0, writes.Count).Where(index => writes[index].Phase == phase)];
 
     private List<int> Unstaged(List<int> removals) => [.. removals.Except(_staged.Order)];

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
@@ -55,13 +54,6 @@ internal static class RequestBody
         }
     }
 
-    /// <summary>Parses a body that is embedded in another one, with the limit and errors of a separate body.</summary>
-    public static T ParseEmbedded<T>(JsonElement? body, JsonTypeInfo<T> type) where T : class
-    {
-        var bytes = body is { } json ? JsonMarshal.GetRawUtf8Value(json) : [];
-        return bytes.Length > Limit ? throw TooLarge(Limit) : Parse(new ReadOnlySequence<byte>(bytes.ToArray()), type);
-    }
-
     public static T Parse<T>(ReadOnlySequence<byte> body, JsonTypeInfo<T> type) where T : class
     {
         if (body.IsEmpty)
@@ -93,6 +85,6 @@ internal static class RequestBody
             : $"invalid JSON: expected an object ({position})";
     }
 
-    private static ApiException TooLarge(int limit) => new(
+    public static ApiException TooLarge(int limit) => new(
         StatusCodes.Status413PayloadTooLarge, $"the request body is larger than the limit of {limit} bytes");
 }

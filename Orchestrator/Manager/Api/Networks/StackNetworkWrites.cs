@@ -9,9 +9,6 @@ namespace Orchestrator.Manager.Api.Networks;
 /// <summary>Gives a stack's network the options of its files, if the attached tasks need no change.</summary>
 internal static class StackNetworkWrites
 {
-    /// <summary>Makes a deployment's creation of a network update the existing one.</summary>
-    public const string UpdateFlag = "update";
-
     /// <summary>A Compose file cannot state <c>ConfigFrom</c>, which an imported network may have.</summary>
     public static NetworkSpec SpecOf(SwarmNetwork network, NetworkCreateDto sent) =>
         NetworkMapper.FromDto(sent) with { ConfigFrom = network.Spec.ConfigFrom };

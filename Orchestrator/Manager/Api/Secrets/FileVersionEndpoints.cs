@@ -30,7 +30,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
         var manager = context.RequireManager(http);
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
         await ReplyAsync(http, await FileVersionWrites.AddAsync(
-            manager, kind, http.RouteText("id"), sent, http.Argument("deferred"), http.RequestAborted));
+            manager, kind, http.RouteText("id"), sent, http.Argument("deferred").Split(','), http.RequestAborted));
     }
 
     private async Task RollBackAsync(HttpContext http) => await ReplyAsync(http, await FileVersionWrites.RollBackAsync(

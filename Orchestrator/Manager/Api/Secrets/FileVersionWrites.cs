@@ -14,15 +14,15 @@ namespace Orchestrator.Manager.Api.Secrets;
 /// <summary>Rotates secrets and configs ("files") by storing a new version under the same name.</summary>
 internal static class FileVersionWrites
 {
-    /// <param name="deferred">the services to skip, separated by commas</param>
+    /// <param name="deferred">the services to skip</param>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
-        ManagerContext manager, FileKind kind, string name, TaskFileSpecDto sent, string deferred,
+        ManagerContext manager, FileKind kind, string name, TaskFileSpecDto sent, string[] deferred,
         CancellationToken ct, RotationSource source = RotationSource.Command) => AddAsync(manager, kind, name, old =>
         {
             var next = SecretOrConfigMapper.ToNextVersion(kind, old, sent);
             TextChecks.RequireEffective(IneffectiveLabels.OfFile(kind.Name, next.Labels, old.Labels));
             return next;
-        }, deferred.Split(','), ct, source);
+        }, deferred, ct, source);
 
     /// <param name="next">builds the desired version from the current one</param>
     /// <param name="deferred">names of services to skip, because the caller updates them later</param>

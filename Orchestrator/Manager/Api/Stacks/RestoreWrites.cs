@@ -22,48 +22,35 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         switch (kind)
         {
             case StackChangeDto.Service:
-                var service = Find(revision.Services, item => item.Spec.Name == name);
-                await ReleaseSwappedDomainsAsync(service.Spec, ct);
-                return await RestoreServiceAsync(service, ct);
+                return await RestoreServiceAsync(revision.Services.First(item => item.Spec.Name == name), ct);
             case StackChangeDto.ServiceName:
-                return await RestoreKubeServiceAsync(Find(revision.ServiceNames, item => item.Name == name), ct);
-            case StackChangeDto.Secret or StackChangeDto.Config:
-                await RestoreSecretOrConfigAsync(
-                    Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind), ct);
-                return [];
+                return await RestoreKubeServiceAsync(revision.ServiceNames.First(item => item.Name == name), ct);
             case StackChangeDto.Network:
                 RequireToWrite(kind, name, current: null);
-                var network = Find(revision.Networks, item => item.Spec.Name == name);
+                var network = revision.Networks.First(item => item.Spec.Name == name);
                 await NetworkWrites.CreateAsync(manager, network.Spec, ct);
                 return [];
             case StackChangeDto.BackupPolicy:
                 manager.Require(new(Verb.Update, BackupEndpoints.Kind), $"it is needed to restore {kind} {name}");
-                var recorded = Find(revision.BackupPolicies, item => item.Volume == name);
+                var recorded = revision.BackupPolicies.First(item => item.Volume == name);
                 var dto = BackupMapper.ToDto(
                     RollbackBackupPolicies.Resolve(manager.State, revision, recorded), revision.Stack);
                 return await manager.CommitAsync(state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
             default:
-                throw ApiException.Bad(
-                    "kind: expected service, service-name, secret, config, network or backup-policy");
+                await RestoreSecretOrConfigAsync(
+                    revision.Files.First(item => item.Name == name && RollbackTarget.KindOf(item) == kind), ct);
+                return [];
         }
-
-        T Find<T>(ImmutableArray<T> objects, Func<T, bool> matches) => objects.FirstOrDefault(matches)
-            ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
     }
 
     private async Task<IReadOnlyList<string>> RestoreServiceAsync(RecordedService service, CancellationToken ct)
     {
-        var name = service.Spec.Name;
-        IReadOnlyList<string> warnings = [];
-        await OneShotWrites.CommitAsync(
-            manager,
-            async target => warnings = await ServiceWrites.RestoreAsync(target, SpecIn, service.RegistryAuth, ct),
-            _ => new(ReleaseKind.Rollback) { Services = [name], Target = revision }, ct);
-        return warnings;
+        await ReleaseSwappedDomainsAsync(service.Spec, ct);
+        return await ServiceWrites.RestoreAsync(manager, SpecIn, service.RegistryAuth, ct);
 
         ServiceSpec SpecIn(StateSnapshot state)
         {
-            RequireToWrite(StackChangeDto.Service, name, state.ServiceNamed(name));
+            RequireToWrite(StackChangeDto.Service, service.Spec.Name, state.ServiceNamed(service.Spec.Name));
             return new RollbackTarget(state, revision).Resolve(service.Spec);
         }
     }

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Stacks;
-using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Deployments;
@@ -14,37 +13,26 @@ internal sealed class RollbackOrder : IStackWrites
     private readonly StackRevision _target;
     private readonly StackRollbackDto _plan;
     private readonly List<StackChangeDto> _changes; // Writes[i] performs _changes[i]
-    private readonly Dictionary<int, IReadOnlyList<string>> _warnings = []; // of the latest run of each write
 
-    private RollbackOrder(ManagerContext manager, StateSnapshot state, StackRevision target, CancellationToken ct)
+    private RollbackOrder(ManagerContext manager, StateSnapshot state, StackRevision target)
     {
         (_manager, _target, _plan) = (manager, target, new RollbackPlan(state, target).Build());
         var specs = target.Services.ToDictionary(service => service.Spec.Name, service => service.Spec);
         var early = EarlyRemovals(state, _plan, specs);
         _changes = [.. _plan.Changes.OrderByDescending(early.Contains)];
         var indexes = _changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
-        Writes =
-        [
-            .. _changes.Select((change, index) => WriteOf(change, index) with
-            {
-                Namespace = manager.Namespace, Action = $"{change.Action} {change.Kind}",
-            }),
-        ];
+        Writes = [.. _changes.Select(WriteOf)];
 
-        DeploymentWrite WriteOf(StackChangeDto change, int index)
-        {
-            if (change.Action == StackChangeDto.Remove)
-                return new(change.Name, dryRun => RemoveAsync(dryRun, change, ct))
-                {
-                    Phase = early.Contains(change) ? DeploymentPhases.Change : DeploymentPhases.Prune,
-                    RemovedKind = change.Kind,
-                };
-            return new(change.Name, async dryRun =>
-                _warnings[index] = await new RestoreWrites(dryRun, target).RestoreAsync(change.Kind, change.Name, ct))
+        DeploymentWrite WriteOf(StackChangeDto change, int index) => change.Action == StackChangeDto.Remove
+            ? new(ObjectWrite.RemovalOf(change.Kind, change.Name), manager.Caller)
+            {
+                Phase = early.Contains(change) ? WritePhase.Change : WritePhase.Prune,
+                Purpose = $"the rollback removes {change.Name}",
+            }
+            : new(new ObjectWrite.Restore(target, change.Action, change.Kind, change.Name), manager.Caller)
             {
                 After = IsRestoredService(change) ? Prerequisites(specs[change.Name], index, indexes) : [],
             };
-        }
     }
 
     public IReadOnlyList<DeploymentWrite> Writes { get; }
@@ -69,7 +57,7 @@ internal sealed class RollbackOrder : IStackWrites
         var (order, outcome) = await (run with { Manager = manager }).RunAsync([manager.Namespace], dryRun =>
         {
             var state = dryRun.Manager.State;
-            return Task.FromResult(new RollbackOrder(manager, state, find(state), ct) { ClientLogin = login });
+            return Task.FromResult(new RollbackOrder(manager, state, find(state)) { ClientLogin = login });
         }, ct);
         return order.Report(outcome);
     }
@@ -92,13 +80,13 @@ internal sealed class RollbackOrder : IStackWrites
             return plan with { Changes = [.. plan.Changes.Select(change => WithEffect(change, outcome))] };
         foreach (var index in commit.Deferred) // removals that the leader performs after the rollout
             _changes[index].Deferred = true;
-        _manager.Audit?.Parts.AddRange(plan.Changes.Select(AuditPartOf));
+        var writes = outcome.Order.Select(index => Writes[index]).ToList();
+        _manager.Audit?.Parts.AddRange(writes.Select(write => AuditPartOf(write.Operation)));
+        var warnings = writes.Where(write => write.Operation is ObjectWrite.Restore)
+            .SelectMany(write => write.Result.Warnings);
         return plan with
         {
-            Warnings =
-            [
-                .. _warnings.Values.SelectMany(item => item).Union(commit.Warnings.Values.SelectMany(item => item)),
-            ],
+            Warnings = [.. warnings.Union(commit.Warnings.Values.SelectMany(item => item))],
             Deployment = commit.Revisions.TryGetValue(_manager.Namespace, out var number) ? number : null,
         };
     }
@@ -111,14 +99,10 @@ internal sealed class RollbackOrder : IStackWrites
             : change;
     }
 
-    private AuditPart AuditPartOf(StackChangeDto change)
-    {
-        var (ns, request) = (_manager.Caller.Namespace, $"POST /swarmnet/v1/stacks/{_target.Stack}/rollback");
-        return change.Action == StackChangeDto.Remove
-            ? new(RouteToRemove(change).Permission, ns, change.Name, request)
-            : new(new(Verb.Rollback, "service"), ns, $"{change.Name} ({change.Kind} of stack {_target.Stack})",
-                request);
-    }
+    private AuditPart AuditPartOf(ObjectWrite write) => new(
+        write.Route.Permission, _manager.Caller.Namespace,
+        write is ObjectWrite.Removal ? write.Name : $"{write.Name} ({write.Kind} of stack {_target.Stack})",
+        $"POST /swarmnet/v1/stacks/{_target.Stack}/rollback");
 
     /// <summary>Removals normally run last. A service is removed first if a restored service starts writing to its
     /// volumes or host paths, so that the data never has two writers.</summary>
@@ -155,14 +139,4 @@ internal sealed class RollbackOrder : IStackWrites
 
     private static bool IsRestoredService(StackChangeDto change) =>
         change is { Kind: StackChangeDto.Service, Action: not StackChangeDto.Remove };
-
-    private static DeploymentRoute RouteToRemove(StackChangeDto change) =>
-        DeploymentRoutes.Find($"remove {change.Kind}");
-
-    private static Task RemoveAsync(ManagerContext dryRun, StackChangeDto change, CancellationToken ct)
-    {
-        var route = RouteToRemove(change);
-        dryRun.Require(route.Permission, $"the rollback removes {change.Name}");
-        return route.RunAsync(new(dryRun, new() { Name = change.Name }, ct));
-    }
 }

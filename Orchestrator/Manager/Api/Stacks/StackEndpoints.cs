@@ -1,9 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Http;
@@ -26,14 +24,7 @@ internal sealed class StackEndpoints(ApiContext context)
         routes.MapGet($"{Path}/source", ShowSourceAsync).Requires(Verb.Read, "service");
         routes.MapGet($"{Path}/images", ListImagesAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Path}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
-        routes.MapPost($"{Path}/begin", http => BeginOrFinishRevisionAsync(http, begins: true))
-            .Requires(Verb.Update, "service");
-        routes.MapPost($"{Path}/finish", http => BeginOrFinishRevisionAsync(http, begins: false))
-            .Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/plan-rollback", PlanAsync).OnlyReads().Requires(Verb.Rollback, "service");
-        routes.MapPost($"{Path}/restore", RestoreObjectAsync).Requires(Verb.Rollback, "service");
-        routes.MapGet("/swarmnet/v1/services/{id}/ignored-host-access", ShowIgnoredHostAccessAsync)
-            .Requires(Verb.Read, "service");
     }
 
     private Task ListAsync(HttpContext http)
@@ -123,42 +114,6 @@ internal sealed class StackEndpoints(ApiContext context)
             StatusCodes.Status204NoContent);
     }
 
-    /// <summary>Opens or finishes the revision of a client that sends its changes one by one.</summary>
-    private async Task BeginOrFinishRevisionAsync(HttpContext http, bool begins)
-    {
-        var (manager, stack) = ResolveStack(http);
-        var rollback = http.Number("rollback", "revision")
-            ?? throw ApiException.Bad("rollback: a revision number is required, or 0 for a deployment");
-        var request = new StackRevision
-        {
-            Stack = stack,
-            Namespace = manager.Namespace,
-            Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
-            Author = manager.Caller.AuthorIn(manager.State),
-            RollbackTo = rollback == 0 ? null : rollback,
-            OtherNamespaces = [.. http.Argument("others").Split(',', StringSplitOptions.RemoveEmptyEntries)],
-        };
-        if (!request.OtherNamespaces.All(Namespaces.IsValid))
-            throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
-        var commit = RevisionOrigin.FromDto(http.Argument("commit") is [_, ..] id
-            ? new() { Id = id, Subject = http.Argument("subject"), Dirty = http.Flag("dirty") }
-            : null);
-        // The stack's present state is recorded first, before the client changes it.
-        if (begins)
-            await manager.CommitAsync(
-                state => new StackRevisions(state, stack).Unfinished is null
-                    ? StackHistorySync.Sync(manager.ContextOf(state), stack)
-                    : [],
-                http.RequestAborted);
-        await manager.CommitAndRespondAsync(http, state =>
-        {
-            var target = begins && request.RollbackTo is { } number ? RequireRevision(state, stack, number) : null;
-            var revision = request.WithOrigin(manager, http.Argument("login"), target is null ? commit : target.Commit);
-            var history = new StepwiseRevisions(state, stack);
-            return begins ? history.Begin(revision) : history.Finish(revision);
-        });
-    }
-
     private async Task PlanAsync(HttpContext http)
     {
         var (manager, stack) = ResolveStack(http);
@@ -169,37 +124,6 @@ internal sealed class StackEndpoints(ApiContext context)
             plan.Warnings = [$"the deployment of revision {revision.Number} failed", .. plan.Warnings];
         await Respond.JsonAsync(
             http, StackRevisionMapper.WithFields(plan, state, revision), StackHistoryJson.Wire.StackRollbackDto);
-    }
-
-    private async Task RestoreObjectAsync(HttpContext http)
-    {
-        var (manager, stack) = ResolveStack(http);
-        var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
-        var (kind, name) = (http.Argument("kind"), http.Argument("name"));
-        manager.Audit?.Name = $"{name} ({kind} of stack {stack})";
-        var writes = new RestoreWrites(manager, RequireRevision(manager.State, stack, number));
-        var warnings = await writes.RestoreAsync(kind, name, http.RequestAborted);
-        await Respond.JsonAsync(
-            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
-    }
-
-    private Task ShowIgnoredHostAccessAsync(HttpContext http)
-    {
-        var state = context.RequireManager(http).State;
-        var service = Lookups.Service(state, http.RouteText("id"));
-        AgentCapabilities requested;
-        try
-        {
-            requested = HostAccessSetting.Parse(http.Argument("requested"));
-        }
-        catch (FormatException e)
-        {
-            throw ApiException.Bad($"requested: {e.Message}");
-        }
-        var ignored = HostAccessSetting.Format(IgnoredHostAccess.Of(state, service, requested));
-        return Respond.JsonAsync(
-            http, new IgnoredHostAccessDto { Ignored = ignored.Split(',', StringSplitOptions.RemoveEmptyEntries) },
-            StackHistoryJson.Wire.IgnoredHostAccessDto);
     }
 
     private (ManagerContext Manager, string Stack) ResolveStack(HttpContext http)

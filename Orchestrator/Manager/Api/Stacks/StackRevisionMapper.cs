@@ -56,7 +56,7 @@ internal static class StackRevisionMapper
 
     public static string StatusOf(StackRevisions history, StackRevision revision) => revision switch
     {
-        { IsUnfinished: true } => "unfinished", // a client is still sending its changes
+        { IsUnfinished: true } => "unfinished", // an older record of an interrupted command
         { HasFailed: true } when history.OnlyInheritsFailure(revision) => "external",
         _ when history.HasFailed(revision) => "failed",
         // Deploying the same objects again has failed. The revision was ready once, so it stays a rollback target.

@@ -13,9 +13,9 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost($"{Path}/plan", http => HandleAsync(http, isSubmission: false))
-            .OnlyReads().Requires(Verb.Plan, "service").OrAnyOf(DeploymentRoutes.Permissions);
+            .OnlyReads().Requires(Verb.Plan, "service").OrAnyOf(ObjectWrite.Permissions);
         routes.MapPost($"{Path}/deploy", http => HandleAsync(http, isSubmission: true))
-            .Requires(Verb.Update, "service").OrAnyOf(DeploymentRoutes.Permissions);
+            .Requires(Verb.Update, "service").OrAnyOf(ObjectWrite.Permissions);
     }
 
     private async Task HandleAsync(HttpContext http, bool isSubmission)
@@ -24,7 +24,7 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
         manager.Audit?.Name = $"{stack} (stack)";
         var document = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DesiredStackDto, DesiredStackDto.MaxBytes);
         var planner = new DeploymentPlanner(context, manager, stack, Normalize(document));
-        var plan = await DeploymentEndpoints.WithDeadlineAsync(http, manager, ct => planner.RunAsync(isSubmission, ct));
+        var plan = await DeploymentRun.WithDeadlineAsync(http, manager, ct => planner.RunAsync(isSubmission, ct));
         await Respond.JsonAsync(http, plan, DeploymentJson.Wire.StackPlanDto);
     }
 

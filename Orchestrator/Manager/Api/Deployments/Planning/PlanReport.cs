@@ -1,32 +1,44 @@
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
 /// <summary>Describes the results of one namespace's writes to the caller. Pure.</summary>
-internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IReadOnlyList<OneShotVerdictDto> oneShots)
+internal sealed class PlanReport(
+    StackChanges changes, DeploymentOutcome outcome, IReadOnlyList<OneShotVerdictDto> oneShots)
 {
     private readonly List<StackChangeDto> _shown = [];
+    private readonly StateSnapshot _before = outcome.Before.In(changes.Manager.Namespace);
+    private readonly StateSnapshot _after = outcome.After.In(changes.Manager.Namespace);
     private List<BoundPathDto> _remotePaths = [];
 
-    public void Add(PlannedWrite write, DeploymentResultDto result)
+    public void Add(int index, PlannedWrite write, WriteResult result)
     {
-        if (write.Action == DeploymentRoutes.BindPaths)
-            AddPins(result);
+        var error = outcome.Rejections.GetValueOrDefault(index);
+        if (write.Operation is ObjectWrite.BindPaths)
+            AddPins(result, error);
         if (write.Change is not { } change)
             return;
-        if (change.Action == StackChangeDto.Remove && result is { Error.Code: ErrorCodes.InUse, Deferred: false }
+        change.Deferred = outcome.Commit?.Deferred.Contains(index) == true;
+        if (change is { Action: StackChangeDto.Remove, Deferred: false } && error?.Code == ErrorCodes.InUse
             && changes.Manager.IsSubmission)
         {
-            changes.Kept.Add(
-                $"kept {change.Kind} {change.Name}: {result.Error.Message}. Run the command again later to "
+            changes.Kept.Add($"kept {change.Kind} {change.Name}: {error.Message}. Run the command again later to "
                 + "remove it.");
             return;
         }
-        (change.Deferred, change.Warnings, change.Differences) = (result.Deferred, result.Warnings, result.Differences);
+        // The result of a rejected write must not reveal the service's changes.
+        if (error is null)
+            result = WithFinalState(write.Operation, result);
+        change.Warnings = Wire.OrNull([.. result.Warnings]);
+        if (write.WritesService && result.Warnings is [_, ..] && _after.ServiceNamed(write.Name) is { } written)
+            change.Differences = ComposeDifferences.Of(_before, written.Spec).ToList() is [_, ..] all ? all : null;
         if (write.Service is { } service)
-            Describe(change, service, result);
+            Describe(change, service, result, error);
         _shown.Add(change);
     }
 
@@ -47,15 +59,33 @@ internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IRea
         return plan;
     }
 
-    private void Describe(StackChangeDto change, ServiceChange service, DeploymentResultDto result)
+    /// <summary>Describes the effect of the whole deployment on an existing service.</summary>
+    private WriteResult WithFinalState(ObjectWrite write, WriteResult result)
+    {
+        var (caller, old) = (changes.Manager.Caller, _before.ServiceNamed(write.Name));
+        // The removal may have run before the updates that drop the references to its service.
+        if (write is ObjectWrite.RemoveService && result.Warnings is [_, ..] && old is not null)
+        {
+            var broken = ServiceRemoval.BrokenDependents(_before, write.Name)
+                .Where(one => one.RemainsIn(outcome.After));
+            return result with { Warnings = [.. BrokenReferenceWarnings.Of(caller, broken)] };
+        }
+        if (write is not ObjectWrite.UpdateService update || old is null || _after.Service(old.Id) is not { } next)
+            return result;
+        if (ManualRules.Describe(next) is { } kept)
+            changes.Kept.Add(kept);
+        var showsValues = update.ShowsValues && VariableValues.AreVisible(caller, changes.Manager.Namespace);
+        return result with
+        {
+            Change = RevisionMapper.ToDto(outcome.After, old, next, warnings: null, showsValues),
+            // "Up to date" must not hide that a port is still closed.
+            Warnings = result.IsSkipped ? [.. FirewallAdvice.Warnings(_after, next.Id)] : result.Warnings,
+        };
+    }
+
+    private void Describe(StackChangeDto change, ServiceChange service, WriteResult result, ApiException? error)
     {
         change.Id = service.Stored?.Key;
-        if (service.Stored is { } stored && after.Service(stored.Id) is { } next
-            && ManualRules.Describe(next) is { } kept && change.Warnings?.Contains(kept) == true)
-        {
-            changes.Kept.Add(kept);
-            change.Warnings = Wire.OrNull([.. change.Warnings.Except([kept])]);
-        }
         change.Images = [.. service.Desired.TaskTemplate.Containers().Select(container => container.Image ?? "")];
         change.Fields = result.Change?.Changes;
         change.Defaults = result.Change?.Defaults ?? result.Placement?.Defaults;
@@ -66,7 +96,7 @@ internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IRea
         var image = change.Images[0].Split("@sha256:")[0];
         change.Summary = result switch
         {
-            { Error: { } error } =>
+            _ when error is not null =>
                 $"{(service.Stored is null ? $"{image}, which " : "")}depends on other changes: {error.Message}",
             { Change: not null } when isSkipped => "no task would start",
             { Change.RunsAgain: true } => "the job would run again",
@@ -80,13 +110,13 @@ internal sealed class PlanReport(StackChanges changes, StateSnapshot after, IRea
         static string Tasks(int count) => count == 1 ? "1 task" : $"{count} tasks";
     }
 
-    private void AddPins(DeploymentResultDto result)
+    private void AddPins(WriteResult result, ApiException? error)
     {
         var request = changes.Document.BoundPaths!;
         if (result.Paths is not { } pins)
         {
             changes.Warnings.Add($"{request.Paths!.Keys.First()} is not bound to a node, so a task may start on a node "
-                + $"without its data: {result.Error?.Message}. Use a placement constraint.");
+                + $"without its data: {error?.Message}. Use a placement constraint.");
             return;
         }
         var sources = request.Paths!.Keys.Select(MountSources.Normalize).ToHashSet();

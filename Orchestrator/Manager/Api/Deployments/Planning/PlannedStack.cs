@@ -1,6 +1,8 @@
 using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Stacks;
+using static Orchestrator.Manager.Api.Deployments.ObjectWrite;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
@@ -11,7 +13,6 @@ internal sealed class PlannedStack : IStackWrites
     private readonly ManagerContext _manager;
     private readonly List<PlannedWrite> _writes = [];
     private readonly List<(StackChanges Changes, HashSet<int> Indexes)> _namespaces;
-    private readonly RequestBatch _batch;
     private readonly CancellationToken _ct;
 
     /// <param name="onlyCompares">for the preview of a caller who may not write services</param>
@@ -19,40 +20,32 @@ internal sealed class PlannedStack : IStackWrites
         ApiContext api, ManagerContext manager, List<StackChanges> all, bool onlyCompares, CancellationToken ct)
     {
         (_api, _manager, _ct) = (api, manager, ct);
-        _namespaces = all.ConvertAll(changes => (changes, new StackWrites(changes, _writes).Indexes));
+        _namespaces = all.ConvertAll(changes => (changes, new StackWrites(api, changes, _writes).Indexes));
         if (onlyCompares)
         {
             all[0].Warnings.Add("your roles do not allow this deployment, so it was only partly validated.");
-            _writes.ForEach(ReplaceWithComparison);
+            _writes = _writes.ConvertAll(AsComparison);
         }
-        _writes.ForEach(write => write.Optional = write.Tolerates is not null);
         var document = all[0].Document;
-        var deployment = new DeploymentDto
+        Revision = new StackRevision
         {
             Stack = all[0].Stack,
-            Requests = _writes,
-            Placement = document.Placement,
-            ShowValues = document.ShowValues,
-            ListsUnappliedKeys = true,
             BuiltImages = [.. all.SelectMany(ns => ns.BuiltImages.Keys).Order(StringComparer.Ordinal)],
-            UploadServices = [.. all.SelectMany(ns => ns.Services.Where(ns.GetsUploads)).Select(one => one.Name)],
-            Commit = document.Commit,
-            ClientLogin = document.ClientLogin,
-        };
-        // A service can be compared only if the objects that it uses exist. The caller learns nothing from their
-        // creation.
-        _batch = new(api, manager, deployment, ct, request => request is PlannedWrite { IsAuthorized: true }
-            || (onlyCompares
-                && request.Action is "create namespace" or "create network" or "create secret" or "create config")
-            ? Caller.Local
-            : manager.Caller);
+            CheckedServices = [.. _writes.Where(write => write.WritesService).Select(write => write.Name)],
+            Deployment = new()
+            {
+                UploadServices = [.. all.SelectMany(ns => ns.Services.Where(ns.GetsUploads)).Select(one => one.Name)],
+            },
+        }.WithOrigin(manager, document.ClientLogin, RevisionOrigin.FromDto(document.Commit));
     }
 
-    public IReadOnlyList<DeploymentWrite> Writes => _batch.Writes;
+    public IReadOnlyList<DeploymentWrite> Writes => _writes;
 
-    public StackRevision Revision => _batch.Revision;
+    public StackRevision Revision { get; }
 
-    public IEnumerable<string> StackNamespaces => _batch.StackNamespaces;
+    public IEnumerable<string> StackNamespaces => _writes
+        .Where(write => write is { Denial: null, Operation: not NamespaceWrite })
+        .Select(write => write.Namespace).Distinct();
 
     public StackSource? SourceIn(string ns) =>
         _namespaces.Find(one => one.Changes.Manager.Namespace == ns).Changes is { Desired.Source: { } source } changes
@@ -65,15 +58,17 @@ internal sealed class PlannedStack : IStackWrites
             }
             : null;
 
-    public ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections) =>
-        _batch.AwaitedServices(rejections);
+    public ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections) => _writes
+        .Where((write, index) => write.WritesService && !rejections.ContainsKey(index))
+        .ToLookup(write => write.Namespace, write => write.Name);
 
     public async Task CheckAsync(DeploymentOutcome outcome)
     {
         var errors = outcome.Rejections.Where(pair => _writes[pair.Key].Tolerates?.Invoke(pair.Value) != true).ToList();
         if (errors.Count > 0 || outcome.Order is null)
         {
-            _batch.AuditDenials(outcome with { Order = null });
+            if (AuditDenials(outcome) is [_, ..] denied)
+                _manager.Audit?.Deny(string.Join(", ", denied.Select(write => write.Name)));
             throw Refusal(errors.Count > 0 ? errors : [.. outcome.Rejections]);
         }
         foreach (var (changes, _) in _namespaces.Where(ns => ns.Changes.Document.Semantics != DesiredStackDto.Swarm))
@@ -84,17 +79,20 @@ internal sealed class PlannedStack : IStackWrites
 
     public async Task<StackPlanDto> ReportAsync(DeploymentOutcome outcome)
     {
-        await _batch.CompleteAsync(outcome);
-        var results = _batch.ResultsOf(outcome);
+        Dictionary<int, WriteResult> results = [];
+        foreach (var index in outcome.Order!)
+            results[index] = await CompleteAsync(index, outcome);
+        if (outcome.Commit is not null)
+            AuditDenials(outcome);
         return new() { Id = outcome.PlanId, Namespaces = _namespaces.ConvertAll(ns => Report(ns.Changes, ns.Indexes)) };
 
         NamespacePlanDto Report(StackChanges changes, HashSet<int> indexes)
         {
             var (ns, commit) = (changes.Manager.Namespace, outcome.Commit);
             var verdicts = outcome.OneShots.Where(verdict => verdict.Service.Namespace == ns).ToList();
-            var report = new PlanReport(changes, outcome.After, OneShotMapper.ToDtos(verdicts) ?? []);
+            var report = new PlanReport(changes, outcome, OneShotMapper.ToDtos(verdicts) ?? []);
             foreach (var index in outcome.Order!.Where(indexes.Contains))
-                report.Add(_writes[index], results[index]);
+                report.Add(index, _writes[index], results[index]);
             changes.Warnings.AddRange(commit?.Warnings.GetValueOrDefault(ns) ?? []);
             var revision = commit?.Revisions.GetValueOrDefault(ns);
             return report.ToDto() with { Revision = revision > 0 ? revision : null };
@@ -102,12 +100,46 @@ internal sealed class PlannedStack : IStackWrites
     }
 
     /// <summary>The other writes are denied, and so a conflict may be due to one of them.</summary>
-    private static void ReplaceWithComparison(PlannedWrite write)
+    private static PlannedWrite AsComparison(PlannedWrite write) => write with
     {
-        write.Tolerates = error => write.Service is null || error.Status == StatusCodes.Status409Conflict;
-        if (write.Service is { } service)
-            write.Action =
-                service.Stored is null ? DeploymentRoutes.PlaceService : DeploymentRoutes.CompareService;
+        Tolerates = error => write.Service is null || error.Status == StatusCodes.Status409Conflict,
+        Operation = write.Operation switch
+        {
+            CreateService create => new PlaceService(create.Spec),
+            UpdateService { IsDeployment: true } update =>
+                new CompareService(update.Spec) { ShowsValues = update.ShowsValues },
+            _ => write.Operation,
+        },
+        // A service can be compared only if the objects that it uses exist. The caller learns nothing from their
+        // creation.
+        Caller = write.Operation is CreateNamespace or SetNetwork or CreateFile
+            ? Caller.Local.In(write.Caller.Namespace)
+            : write.Caller,
+    };
+
+    /// <summary>After a commit, adds the write to the audit log, and checks a new backup policy.</summary>
+    private async Task<WriteResult> CompleteAsync(int index, DeploymentOutcome outcome)
+    {
+        var (write, isRejected) = (_writes[index], outcome.Rejections.ContainsKey(index));
+        var result = isRejected ? new() : write.Result;
+        // A rejected write has no effect, unless it removes an object that the rollout will release.
+        if (outcome.Commit is not { } commit || result.IsSkipped || (isRejected && !commit.Deferred.Contains(index)))
+            return result;
+        _manager.Audit?.Parts.Add(write.ToAuditPart(StatusCodes.Status200OK));
+        var scoped = _manager with { Caller = write.Caller };
+        var state = scoped.State;
+        return write.Operation is SetBackupPolicy && state.BackupPolicyNamed(write.Namespace, write.Name) is { } policy
+            ? result with { Warnings = [.. await BackupDiagnosis.WarningsAsync(scoped, state, policy, _ct)] }
+            : result;
+    }
+
+    /// <returns>the denied writes</returns>
+    private List<PlannedWrite> AuditDenials(DeploymentOutcome outcome)
+    {
+        var denied = outcome.Rejections.Where(pair => pair.Value.Status == StatusCodes.Status403Forbidden)
+            .Select(pair => _writes[pair.Key]).ToList();
+        _manager.Audit?.Parts.AddRange(denied.Select(write => write.ToAuditPart(StatusCodes.Status403Forbidden)));
+        return denied;
     }
 
     private ApiException Refusal(List<KeyValuePair<int, ApiException>> errors)
@@ -116,7 +148,7 @@ internal sealed class PlannedStack : IStackWrites
         {
             var (write, error) = (_writes[pair.Key], pair.Value);
             var (status, fix) = write.Explain?.Invoke(error) ?? (error.Status, null);
-            var ns = write.Namespace ?? _manager.Caller.Namespace;
+            var ns = write.Caller.Namespace;
             return (Status: status,
                 Dto: new ErrorCauseDto { Namespace = ns, Message = $"{write.Subject}: {error.Message}", Fix = fix });
         });

@@ -1,24 +1,20 @@
+using Orchestrator.Core.Access;
+
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
-/// <summary>One API request of a planned deployment.</summary>
-internal sealed record PlannedWrite : DeploymentRequestDto
+/// <summary>A write of a desired stack, with the texts that describe it to the caller.</summary>
+/// <param name="Subject">for an error, with its location in the files</param>
+internal sealed record PlannedWrite(ObjectWrite Operation, Caller Caller, string Subject)
+    : DeploymentWrite(Operation, Caller)
 {
-    /// <summary>For an error, with its location in the files.</summary>
-    public required string Subject { get; set; }
+    /// <summary>How the plan shows the write; null if it does not.</summary>
+    public StackChangeDto? Change { get; init; }
 
-    /// <summary>How the plan shows the request; null if it does not.</summary>
-    public StackChangeDto? Change { get; set; }
-
-    /// <summary>Null unless the request creates or updates a desired service.</summary>
-    public ServiceChange? Service { get; set; }
-
-    /// <summary>The planner has limited the request to what the caller may do, so its route's permission is waived.
-    /// </summary>
-    public bool IsAuthorized { get; set; }
-
-    /// <summary>Selects the errors that do not fail the deployment; null if all do.</summary>
-    public Func<ApiException, bool>? Tolerates { get; set; }
+    /// <summary>Null unless the write creates, updates or previews a desired service.</summary>
+    public ServiceChange? Service { get; init; }
 
     /// <summary>Adds advice to an error, or gives it the status whose exit code scripts expect.</summary>
-    public Func<ApiException, (int Status, string? Fix)>? Explain { get; set; }
+    public Func<ApiException, (int Status, string? Fix)>? Explain { get; init; }
+
+    public bool WritesService => Operation is ObjectWrite.CreateService or ObjectWrite.UpdateService;
 }

@@ -18,7 +18,7 @@ internal sealed class StackChanges
     public StackChanges(ManagerContext dryRun, string stack, DesiredStackDto document, DesiredNamespaceDto desired)
     {
         Manager = dryRun.For(dryRun.Caller.In(desired.Name), new(Verb.Read, "service"));
-        (Stack, Document, State) = (stack, document, Manager.State);
+        (RequestCaller, Stack, Document, State) = (dryRun.Caller, stack, document, Manager.State);
         Row = State.AllNamespaces.All(StoredKinds.Namespaces).GetValueOrDefault(Name);
         if ((IsNew && !desired.Create) || !Manager.Caller.HasRoleIn(Name))
             throw Refusal(
@@ -49,6 +49,9 @@ internal sealed class StackChanges
 
     /// <summary>On behalf of the caller, in this namespace.</summary>
     public ManagerContext Manager { get; }
+
+    /// <summary>The caller in the namespace of the request.</summary>
+    public Caller RequestCaller { get; }
 
     public StateSnapshot State { get; }
 
@@ -157,8 +160,12 @@ internal sealed class StackChanges
     /// <param name="stored">without the revision that a submission adds for the changes of other commands</param>
     public void RequireBasis(StateSnapshot stored)
     {
-        if (Document.Basis is { } basis && (RequestBatch.WasDeployedSince(stored, Stack, basis)
-            || Services.Exists(change => change.Stored is { } one && RequestBatch.WasWrittenSince(stored, one, basis))))
+        if (Document.Basis is not { } basis)
+            return;
+        // Changes of other commands count only for the services of this deployment.
+        if (new StackRevisions(stored, Stack).All.Any(revision => revision.Meta.Version > basis && !revision.IsExternal)
+            || Services.Exists(change =>
+                change.Stored is { } one && stored.Revision(one.Id, one.Revision)!.Meta.Version > basis))
             throw ApiException.Conflict($"stack {Stack} was changed meanwhile", ErrorCodes.DeploymentOutdated);
     }
 

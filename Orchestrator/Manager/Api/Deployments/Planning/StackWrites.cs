@@ -1,28 +1,28 @@
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
-using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.ServiceNames;
+using static Orchestrator.Manager.Api.Deployments.ObjectWrite;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
-/// <summary>Turns the changes of one namespace into API requests, in the preferred order.</summary>
+/// <summary>Turns the changes of one namespace into writes, in the preferred order.</summary>
 internal sealed class StackWrites
 {
     private const string Administrator = "Ask an administrator to apply it.";
 
+    private readonly ApiContext _api;
     private readonly StackChanges _changes;
     private readonly List<PlannedWrite> _all;
-    private readonly Dictionary<string, int> _indexes = new(StringComparer.OrdinalIgnoreCase); // by action and name
+    private readonly Dictionary<string, List<int>> _indexes = new(StringComparer.OrdinalIgnoreCase); // by kind and name
 
-    /// <param name="all">the requests of the whole deployment, to which this namespace's are appended</param>
-    public StackWrites(StackChanges changes, List<PlannedWrite> all)
+    /// <param name="all">the writes of the whole deployment, to which this namespace's are appended</param>
+    public StackWrites(ApiContext api, StackChanges changes, List<PlannedWrite> all)
     {
-        (_changes, _all) = (changes, all);
+        (_api, _changes, _all) = (api, changes, all);
         var start = all.Count;
         AddNamespace();
         foreach (var network in changes.Desired.Networks)
@@ -30,66 +30,59 @@ internal sealed class StackWrites
         AddServiceNames(areNew: true);
         changes.Files.FindAll(file => file.Action != StackChangeDto.None).ForEach(AddFile);
         foreach (var file in changes.Files.Where(file => file.IsAdopted)) // stores no new version
-            Add($"rotate {file.Kind.Name}", file.Name, Json(file.Desired!, WireJson.Default.TaskFileSpecDto), file.Name)
-                .Tolerates = IsForbidden;
+            Add(new(new RotateFile(file.Kind, file.Name, file.Desired!, Deferred: []), Caller, file.Name)
+            {
+                Tolerates = IsForbidden,
+            });
         var early = ReplacedWriters();
-        early.ForEach(removal => AddRemoval(removal, DeploymentPhases.Change));
+        early.ForEach(removal => AddRemoval(removal, WritePhase.Change));
         AddPins();
         // Tasks resolve these DNS names as soon as they start.
         AddServiceNames(areNew: false);
         AddServices();
+        // The table is limited to what the caller may record, so its route's permission is waived.
         if (PathTableChange.Of(changes) is { } table)
-            Add("record paths", changes.Stack, Json(table, PathJson.Wire.PathTableDto), "project paths")
-                .IsAuthorized = true;
+            Add(new(new RecordPaths(changes.Stack, table), Caller.Local.In(changes.Name), "project paths"));
         // The validation of a policy depends on the secrets and services.
-        int[] validated = [.. Enumerable.Range(start, all.Count - start).Where(index => all[index].Service is not null
-            || all[index].Action is "create secret" or "rotate secret")];
+        int[] validated = [.. Enumerable.Range(start, all.Count - start).Where(index => all[index]
+            is { Service: not null } or { Operation: (CreateFile or RotateFile) and { Kind: StackChangeDto.Secret } })];
         foreach (var backup in changes.Backups.Where(change => change.IsChange))
         {
-            var change = ChangeOf(StackChangeDto.BackupPolicy, backup.Volume, backup.Current is null);
-            Add(backup.Planned.Location, change with { Fields = backup.Fields },
-                Json(backup.Desired, VolumeBackupJson.Wire.BackupPolicyDto), validated)
-                .Action = DeploymentRoutes.SetBackupPolicy;
+            var write = Shown(new SetBackupPolicy(backup.Desired), backup.Planned.Location);
+            write.Change!.Action = backup.Current is null ? StackChangeDto.Create : StackChangeDto.Update;
+            write.Change.Fields = backup.Fields;
+            Add(write with { After = validated });
         }
         foreach (var removal in changes.Removals.Except(early).OrderBy(one => one.Kind != StackChangeDto.BackupPolicy))
-            AddRemoval(removal, IsFile(removal.Kind) ? DeploymentPhases.Finish : DeploymentPhases.Prune);
+            AddRemoval(removal, IsFile(removal.Kind) ? WritePhase.Finish : WritePhase.Prune);
         Indexes = [.. Enumerable.Range(start, all.Count - start)];
     }
 
     public HashSet<int> Indexes { get; }
 
+    private Caller Caller => _changes.Manager.Caller;
+
     private static bool IsFile(string kind) => kind is StackChangeDto.Secret or StackChangeDto.Config;
 
     private static bool IsForbidden(ApiException error) => error.Status == StatusCodes.Status403Forbidden;
 
-    private static JsonElement Json<T>(T body, JsonTypeInfo<T> type) => JsonSerializer.SerializeToElement(body, type);
+    /// <summary>The indexes of the writes to these objects so far, except for removals.</summary>
+    private IEnumerable<int> Earlier(string kind, IEnumerable<string?> names) =>
+        names.SelectMany(name => _indexes.GetValueOrDefault($"{kind} {name}") ?? []);
 
-    private static StackChangeDto ChangeOf(string kind, string name, bool isNew) =>
-        new() { Kind = kind, Name = name, Action = isNew ? StackChangeDto.Create : StackChangeDto.Update };
-
-    private IEnumerable<int> Earlier(string action, IEnumerable<string?> names) =>
-        names.Select(name => _indexes.GetValueOrDefault($"{action} {name}", -1)).Where(index => index >= 0);
-
-    private PlannedWrite Add(string? location, StackChangeDto change, JsonElement? body, IEnumerable<int>? after = null)
-    {
-        var subject = StackChanges.At(location, $"{change.Kind.Replace('-', ' ')} {change.Name}");
-        var write = Add($"{change.Action} {change.Kind}", change.Name, body, subject, after);
-        write.Change = change;
-        return write;
-    }
-
-    private PlannedWrite Add(
-        string action, string name, JsonElement? body, string subject, IEnumerable<int>? after = null)
-    {
-        int[] first =
-            [.. Earlier("create namespace", [_changes.Name]), .. Earlier("update namespace", [_changes.Name])];
-        _indexes[$"{action} {name}"] = _all.Count;
-        _all.Add(new()
+    /// <summary>A write that the plan lists as a change.</summary>
+    private PlannedWrite Shown(ObjectWrite write, string? location = null) =>
+        new(write, Caller, StackChanges.At(location, $"{write.Kind.Replace('-', ' ')} {write.Name}"))
         {
-            Action = action, Namespace = _changes.Name, Name = name, Body = body, After = [.. first.Union(after ?? [])],
-            Subject = subject,
-        });
-        return _all[^1];
+            Change = new() { Kind = write.Kind, Name = write.Name, Action = write.Action },
+        };
+
+    private void Add(PlannedWrite write)
+    {
+        _all.Add(write with { After = [.. Earlier(StackChangeDto.Namespace, [_changes.Name]).Union(write.After)] });
+        var key = $"{write.Operation.Kind} {write.Name}";
+        if (write.Operation is not Removal)
+            _indexes[key] = [.. _indexes.GetValueOrDefault(key) ?? [], _all.Count - 1];
     }
 
     private void AddNamespace()
@@ -104,11 +97,12 @@ internal sealed class StackWrites
         };
         if (!_changes.IsNew && changed == new QuotaDto())
             return;
-        var body = Json(new NamespaceDto { Name = _changes.Name, Quota = changed }, AccessJson.Wire.NamespaceDto);
-        var write = Add(null, ChangeOf(StackChangeDto.Namespace, _changes.Name, _changes.IsNew), body);
-        write.Namespace = null; // the namespace may not exist yet
-        if (!_changes.IsNew)
-            (write.Change!.Summary, write.Explain) = ("quota changed", ExplainApplied);
+        var spec = new NamespaceDto { Name = _changes.Name, Quota = changed };
+        var write = _changes.IsNew
+            ? Shown(new CreateNamespace(spec))
+            : Shown(new UpdateNamespace(spec)) with { Explain = ExplainApplied };
+        write.Change!.Summary = _changes.IsNew ? null : "quota changed";
+        Add(write with { Caller = _changes.RequestCaller }); // the namespace may not exist yet
 
         static long? Changed(long? desired, long? limit) => desired == (limit ?? -1) ? null : desired;
     }
@@ -123,10 +117,9 @@ internal sealed class StackWrites
             return;
         if (planned.Shared)
             spec.Labels = Wire.Strings(spec.Labels).SetItem(StackLabels.SharedNetwork, "true");
-        var request = Add(planned.Location, ChangeOf(StackChangeDto.Network, planned.Name, isNew: stored is null),
-            Json(spec, WireJson.Default.NetworkCreateDto));
-        request.Action = "create network";
-        request.Query = new Dictionary<string, string> { [StackNetworkWrites.UpdateFlag] = stored is null ? "0" : "1" };
+        var write = Shown(new SetNetwork(_api, planned.Name, spec, IsNew: stored is null), planned.Location);
+        write.Change!.Action = stored is null ? StackChangeDto.Create : StackChangeDto.Update;
+        Add(write);
 
         bool IsCurrent(SwarmNetwork network)
         {
@@ -143,10 +136,9 @@ internal sealed class StackWrites
             var current = stored is null ? null : ServiceNameMapper.SpecOf(_changes.State, stored);
             if (areNew != (current is null) || (current is not null && ServiceNameRules.AreSame(spec, current)))
                 continue;
-            var change = ChangeOf(StackChangeDto.ServiceName, spec.Name!, areNew);
-            change.Fields = current is null ? null : FieldChanges.Between(current, spec);
-            Add(planned.Location, change, Json(spec, ServiceNameJson.Wire.ServiceNameSpecDto),
-                Earlier("create network", [spec.Network]));
+            var write = Shown(areNew ? new CreateServiceName(spec) : new UpdateServiceName(spec), planned.Location);
+            write.Change!.Fields = current is null ? null : FieldChanges.Between(current, spec);
+            Add(write with { After = [.. Earlier(StackChangeDto.Network, [spec.Network])] });
         }
     }
 
@@ -155,23 +147,19 @@ internal sealed class StackWrites
         var spec = file.Desired!;
         if (file.IsRotation)
             spec.Templating ??= new() { Name = "" }; // a new version inherits omitted fields
-        var change = new StackChangeDto
-        {
-            Kind = file.Kind.Name,
-            Name = file.Name,
-            Action = file.Action,
-            Summary = file.Current is null ? null : file.IsRotation ? "content changed" : "labels changed",
-        };
-        var write = Add(file.Planned.Location, change, Json(spec, WireJson.Default.TaskFileSpecDto));
         // A service that waits for a job is updated after it. One that the deployment omits keeps its version.
         var omitted = _changes.Deployed.Select(one => one.Spec.Name).Except(_changes.Services.Select(one => one.Name));
         var deferred = _changes.Services.Where(service => service.AwaitedJobs.Any() && file.IsUsedBy(service.Current))
             .Select(service => service.Name).Concat(_changes.Document.Only is null ? [] : omitted);
-        write.Query = new Dictionary<string, string> { ["deferred"] = string.Join(',', deferred) };
-        if (spec.Labels?.GetValueOrDefault(AppliedLabels.Origin) is { } origin) // it stores an applied manifest
-            (write.Subject, write.Explain) = (origin, ExplainApplied);
-        else
-            write.Explain = error => ExplainFile(file, error);
+        var write = Shown(
+            file.Current is null ? new CreateFile(file.Kind, file.Name, spec)
+            : file.IsRotation ? new RotateFile(file.Kind, file.Name, spec, [.. deferred])
+            : new UpdateFile(file.Kind, file.Name, spec),
+            file.Planned.Location);
+        write.Change!.Summary = file.Current is null ? null : file.IsRotation ? "content changed" : "labels changed";
+        Add(spec.Labels?.GetValueOrDefault(AppliedLabels.Origin) is { } origin // it stores an applied manifest
+            ? write with { Subject = origin, Explain = ExplainApplied }
+            : write with { Explain = error => ExplainFile(file, error) });
     }
 
     /// <summary>Infers the cause of a general failure from the kind of file. For a secret with a driver, the assumed
@@ -205,23 +193,25 @@ internal sealed class StackWrites
             select mount.Source!.TrimEnd('/');
     }
 
-    private void AddRemoval(RemovalDto removal, string phase)
+    private void AddRemoval(RemovalDto removal, WritePhase phase)
     {
-        var write = Add(null, new() { Kind = removal.Kind, Name = removal.Name, Action = StackChangeDto.Remove }, null);
-        (write.Phase, write.Subject) = (phase, $"removing {write.Subject}");
-        if (!IsFile(removal.Kind))
+        var write = Shown(RemovalOf(removal.Kind, removal.Name, retainsFile: true)) with { Phase = phase };
+        if (write.Operation is not RemoveFile { FileKind: var kind })
+        {
+            Add(write with { Subject = $"removing {write.Subject}" });
             return;
-        var labels = FileKind.Of(removal.Kind).Named(_changes.State, removal.Name)?.Labels;
-        var isVisible = _changes.MayRead(removal.Kind);
-        if (isVisible && labels?.GetValueOrDefault(AppliedLabels.Origin) is { } origin)
-            (write.Subject, write.Explain) = (origin, ExplainApplied);
-        else
-            write.Subject = (isVisible ? StackChanges.OriginOf(labels) : null) ?? removal.Name;
-        write.Query = new Dictionary<string, string> { ["retain"] = "1" }; // keeps a copy for a rollback
-        // Earlier specs may still refer to the file, so that a failed update can be rolled back. The error lists the
-        // services whose current specs use it, which make it a real conflict.
-        write.Tolerates = error =>
-            error is { Code: ErrorCodes.InUse, ConflictsWith: null } && _changes.Services.Count > 0;
+        }
+        var labels = _changes.MayRead(kind.Name) ? kind.Named(_changes.State, removal.Name)?.Labels : null;
+        var origin = labels?.GetValueOrDefault(AppliedLabels.Origin);
+        Add(write with
+        {
+            Subject = origin ?? StackChanges.OriginOf(labels) ?? removal.Name,
+            Explain = origin is null ? null : ExplainApplied,
+            // Earlier specs may still refer to the file, so that a failed update can be rolled back. The error lists
+            // the services whose current specs use it, which make it a real conflict.
+            Tolerates = error =>
+                error is { Code: ErrorCodes.InUse, ConflictsWith: null } && _changes.Services.Count > 0,
+        });
     }
 
     /// <summary>Ties each service with bind mounts to the node that has its data, unless no service changes.</summary>
@@ -230,28 +220,22 @@ internal sealed class StackWrites
         if (_changes.Document.BoundPaths is not { Paths.Count: > 0 } paths
             || !(_changes.Files.Exists(file => file.IsRotation) || _changes.Services.Exists(Differs)))
             return;
-        var body = paths with { Services = [.. _changes.Services.Select(change => change.Desired)] };
-        Add(DeploymentRoutes.BindPaths, _changes.Stack, Json(body, PathJson.Wire.PathBindRequestDto), "bind mounts")
-            .Tolerates = IsForbidden;
+        paths = paths with { Services = [.. _changes.Services.Select(change => change.Desired)] };
+        Add(new(new BindPaths(_api, _changes.Stack, paths), Caller, "bind mounts") { Tolerates = IsForbidden });
     }
 
     private bool Differs(ServiceChange change)
     {
-        var request = new DeploymentRequestDto { Name = change.Name, Query = QueryOf(change) };
         try
         {
-            return change.Stored is null || change.Resumes || DeploymentRoutes
-                .Compare(new(_changes.Manager, request, default) { WrittenService = change.Desired }).Changes.Count > 0;
+            return change.Stored is null || change.Resumes || new WriteRunner(_changes.Manager, default)
+                .Compare(change.Desired, isDeployment: true).ToDto(warnings: null).Changes.Count > 0;
         }
         catch (ApiException)
         {
             return true; // it needs an object that does not exist yet
         }
     }
-
-    /// <summary>With <c>deploy</c>, an update resumes a paused rollout and never promotes a canary.</summary>
-    private static Dictionary<string, string> QueryOf(ServiceChange change) =>
-        new() { [change is { Stored: null, Planned.MayFinish: true } ? "mayFinish" : "deploy"] = "true" };
 
     /// <summary>Two services cannot swap domains directly, so one first moves its routes to a temporary path.</summary>
     private void AddServices()
@@ -263,29 +247,35 @@ internal sealed class StackWrites
             if (parked.TryGetValue(change.Name, out var domains))
             {
                 var labels = change.Stored!.Spec.Labels.SetItem(GatewayOptions.Domains.Label, domains);
-                var spec = Json(change.Current! with { Labels = labels }, WireJson.Default.ServiceSpecDto);
-                Add(DeploymentRoutes.UpdateService, change.Name, spec, change.Name);
+                var spec = change.Current! with { Labels = labels };
+                Add(new(new UpdateService(spec, IsDeployment: false, IsForced: false), Caller, change.Name));
             }
-            var write = Add(null, ChangeOf(StackChangeDto.Service, change.Name, change.Stored is null),
-                Json(change.Desired, WireJson.Default.ServiceSpecDto), [.. PrerequisitesOf(change)]);
-            (write.Service, write.Subject) = (change, StackChanges.At(change.Planned.Location, change.Subject));
-            (write.Query, write.RegistryAuth) = (QueryOf(change), change.RegistryAuth);
             // The caller must not learn whether credentials equal the stored ones.
-            write.Force = change.Resumes || change.RegistryAuth is not null;
+            var isForced = change.Resumes || change.RegistryAuth is not null;
+            ServiceWrite write = change.Stored is null
+                ? new CreateService(change.Desired, change.Planned.MayFinish, _changes.Document.Placement)
+                : new UpdateService(change.Desired, IsDeployment: true, isForced)
+                {
+                    ShowsValues = _changes.Document.ShowValues,
+                };
+            Add(Shown(write with { RegistryAuth = change.RegistryAuth }) with
+            {
+                Service = change, Subject = StackChanges.At(change.Planned.Location, change.Subject),
+                After = [.. PrerequisitesOf(change)],
+            });
         }
     }
 
     private IEnumerable<int> PrerequisitesOf(ServiceChange change) =>
     [
         // A rotation updates every service that uses the secret or config, even one that is about to drop it.
-        .. Earlier("rotate secret", change.Current?.SecretNames() ?? []),
-        .. Earlier("rotate config", change.Current?.ConfigNames() ?? []),
-        .. Earlier(DeploymentRoutes.UpdateService, [change.Name]),
-        .. Earlier("create network", (change.Desired.TaskTemplate!.Networks ?? []).Select(network => network.Target)),
-        .. from needed in WritePrerequisites.OfService(
-                change.Desired.Labels, change.Desired.SecretNames(), change.Desired.ConfigNames())
-           from verb in (string[])["create", "update", "rotate"]
-           from index in Earlier($"{verb} {needed.Kind}", [needed.Name])
-           select index,
+        .. Earlier(StackChangeDto.Secret, change.Current?.SecretNames() ?? [])
+            .Concat(Earlier(StackChangeDto.Config, change.Current?.ConfigNames() ?? []))
+            .Where(index => _all[index].Operation is RotateFile),
+        .. Earlier(StackChangeDto.Service, [change.Name]),
+        .. Earlier(StackChangeDto.Network, (change.Desired.TaskTemplate!.Networks ?? []).Select(one => one.Target)),
+        .. WritePrerequisites
+            .OfService(change.Desired.Labels, change.Desired.SecretNames(), change.Desired.ConfigNames())
+            .SelectMany(needed => Earlier(needed.Kind, [needed.Name])),
     ];
 }
