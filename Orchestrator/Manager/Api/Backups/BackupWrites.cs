@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -86,7 +85,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var completed = WithStoredCommandDefaults(dto);
         var settings = BackupRequests.Settings(completed, name) with
         {
-            Preset = state.AllowsNewFields() ? completed.Dump ?? "" : "", SkipsRestoreTest = SkipsTest(dto),
+            Preset = completed.Dump ?? "",
+            SkipsRestoreTest = !dto.RestoreTest ?? old?.Settings.SkipsRestoreTest ?? false,
         };
         var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
@@ -106,14 +106,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             Passphrase = _subject.IsCluster ? Passphrases.ValidateNew(dto.Passphrase ?? old?.Passphrase) : "",
         };
     }
-
-    private bool SkipsTest(BackupPolicyDto dto) => dto.RestoreTest switch
-    {
-        null => StoredPolicy?.Settings.SkipsRestoreTest ?? false,
-        false when !state.AllowsNewFields() =>
-            throw ApiException.Conflict("turning the restore test off needs an upgrade of all managers"),
-        { } isOn => !isOn,
-    };
 
     private BackupPolicy WithHistoryOf(BackupPolicy old, BackupPolicy next)
     {

@@ -5,7 +5,6 @@ using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
@@ -68,8 +67,8 @@ internal static class ServiceWrites
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
         spec = spec with
         {
-            Namespace = manager.Namespace, HasAutomaticOrder = true, HasSafeDefaults = manager.State.AllowsNewFields(),
-            MayFinish = spec.MayFinish && SetupSteps.Allows(spec) && manager.State.AllowsNewFields(),
+            Namespace = manager.Namespace, HasAutomaticOrder = true, HasSafeDefaults = true,
+            MayFinish = spec.MayFinish && SetupSteps.Allows(spec),
         };
         SpecValidator.Check(spec);
         spec = CreatedSources.Allow(manager, manager.State, spec, stored: null);

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Images;
@@ -23,7 +22,7 @@ internal sealed class BuiltTagLookup(RegistryClient registries, TimeProvider tim
     public async Task<List<Change>> RecordAsync(StateSnapshot state, StackRevision revision, CancellationToken ct)
     {
         var isRollback = revision.RollbackTo is not null;
-        if (!state.AllowsNewFields() || (!isRollback && revision.BuiltImages.IsEmpty))
+        if (!isRollback && revision.BuiltImages.IsEmpty)
             return [];
         var built = revision.BuiltImages.Select(DeployedImages.DigestOf).ToHashSet();
         var services = new StackRevisions(state, revision.Stack).Snapshot(revision).Services

@@ -40,7 +40,7 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = ResolveStack(http);
         var source = HistoryOf(WithSyncedHistory(manager, stack), stack).Newest!.Source ?? throw ApiException.Missing(
-            $"stack {stack} has no stored files: swarmnet stack deploy stores them, once all managers are upgraded");
+            $"stack {stack} has no stored files: swarmnet stack deploy stores them");
         var dto = new StackSourceDto
         {
             Files = source.Files, Only = Wire.OrNull(source.Only), IsOutdated = source.IsOutdated,

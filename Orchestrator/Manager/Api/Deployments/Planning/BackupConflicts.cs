@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Secrets;
 
@@ -8,18 +7,11 @@ namespace Orchestrator.Manager.Api.Deployments.Planning;
 /// messages, "the files" are the Compose files or manifests that are being deployed.</summary>
 internal static class BackupConflicts
 {
-    /// <exception cref="ApiException">the deployment must not be stored</exception>
     public static void Check(StackChanges changes)
     {
         var stored = changes.StoredPolicies;
         var rotated = changes.Files.Where(file => file.IsRotation && file.Kind == FileKind.Secret)
             .Select(file => file.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        // Only the current format records which passwords open a repository.
-        if (!changes.State.AllowsNewFields() && stored.FirstOrDefault(policy => IsInUse(policy, rotated)) is { } used)
-            throw changes.Refusal(
-                StatusCodes.Status409Conflict,
-                $"the files change secret {used.Repository.PasswordSecret}, which opens the backups of {used.Volume}",
-                [], "Deploy the previous password until all managers are upgraded.");
         changes.Warnings.AddRange(
         [
             .. stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).Select(PasswordChange),
@@ -33,10 +25,6 @@ internal static class BackupConflicts
             select $"the backup policy of volume {policy.Name} is no longer in the files, but stays in effect: remove "
                 + "it with --prune");
     }
-
-    private static bool IsInUse(BackupPolicyDto policy, HashSet<string> secrets) =>
-        secrets.Contains(policy.Repository.PasswordSecret)
-        && policy.Status!.Any(status => status.LastBackup is not null);
 
     private static string PasswordChange(BackupPolicyDto policy) =>
         $"the files change secret {policy.Repository.PasswordSecret}, which opens the backups of {policy.Volume}: "

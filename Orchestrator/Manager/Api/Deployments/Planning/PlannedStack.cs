@@ -1,4 +1,3 @@
-using Orchestrator.Control.Upgrades;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Stacks;
@@ -49,7 +48,6 @@ internal sealed class PlannedStack : IStackWrites
 
     public StackSource? SourceIn(string ns) =>
         _namespaces.Find(one => one.Changes.Manager.Namespace == ns).Changes is { Desired.Source: { } source } changes
-        && changes.State.AllowsNewFields()
             ? new()
             {
                 Files = [.. source.Files], Text = source.Text, Redacted = source.Redacted,
