@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Orchestrator.NodeAgent.Runtime.Processes;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Tests.Support.Harness;
 

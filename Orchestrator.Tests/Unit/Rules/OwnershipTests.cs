@@ -17,7 +17,11 @@ public sealed class OwnershipTests
     private static readonly Dictionary<string, string[]> Owners = new()
     {
         ["Console"] = ["Client/CommandLine", "Core/Primitives/Tunnels/LocalTerminal.cs", "Executable", "Tool"],
-        ["Environment"] = ["Client", "Executable", "NodeAgent/Runtime", "NodeAgent/Networks", "NodeAgent/Gateway", "NodeAgent/Backups/Restic", Lego],
+        ["Environment"] =
+        [
+            "Client", "Executable", "NodeAgent/Runtime", "NodeAgent/Networks", "NodeAgent/Gateway", "NodeAgent/Backups/Restic", Lego,
+            "Core/Primitives/Linux/ChildProcess.cs", // searches PATH in place of .NET
+        ],
         ["File"] = FileOwners,
         ["Directory"] = FileOwners,
         ["ChildProcess"] =

@@ -1,3 +1,4 @@
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Processes;
 using Orchestrator.Tests.Support.Runtime.Processes;

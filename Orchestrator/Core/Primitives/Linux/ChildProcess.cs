@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 
@@ -15,6 +16,11 @@ public sealed class ChildProcess : IDisposable
 
     private ChildProcess(ProcessStartInfo start)
     {
+        // .NET would search the working directory before PATH, and so run the file ./git of a project.
+        if (!start.FileName.Contains('/'))
+            start.FileName = ProgramPath.Find(
+                start.FileName, Environment.GetEnvironmentVariable("PATH") ?? DefaultPath, directory: ".")
+                ?? throw new Win32Exception(Errno.ENOENT);
         _process = Process.Start(start)!;
         Input = start.RedirectStandardInput ? _process.StandardInput.BaseStream : Stream.Null;
         Output = start.RedirectStandardOutput ? _process.StandardOutput : StreamReader.Null;
@@ -34,7 +40,7 @@ public sealed class ChildProcess : IDisposable
     public int ExitCode => _process.ExitCode;
 
     /// <summary>The child inherits the namespaces of the calling thread.</summary>
-    /// <exception cref="System.ComponentModel.Win32Exception">the process cannot be started</exception>
+    /// <exception cref="Win32Exception">the process cannot be started</exception>
     public static ChildProcess Start(ProcessStartInfo start) => new(start);
 
     public static ProcessStartInfo Piped(string program, IEnumerable<string> arguments, bool inheritsErrors = false) =>

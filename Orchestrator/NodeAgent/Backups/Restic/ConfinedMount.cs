@@ -1,6 +1,5 @@
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Linux;
-using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 

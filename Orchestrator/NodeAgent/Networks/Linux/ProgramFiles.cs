@@ -1,4 +1,4 @@
-using Orchestrator.NodeAgent.Runtime.Processes;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Linux;
 

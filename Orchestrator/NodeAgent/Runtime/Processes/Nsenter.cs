@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 

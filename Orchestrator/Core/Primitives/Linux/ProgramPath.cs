@@ -1,17 +1,15 @@
-using Orchestrator.Core.Primitives.Linux;
-
-namespace Orchestrator.NodeAgent.Runtime.Processes;
+namespace Orchestrator.Core.Primitives.Linux;
 
 /// <summary>Finds programs as a shell does.</summary>
-internal static class ProgramPath
+public static class ProgramPath
 {
-    internal const string Default = ChildProcess.DefaultPath;
+    public const string Default = ChildProcess.DefaultPath;
 
     private const UnixFileMode Executable =
         UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <returns>an absolute path, or null when there is no such program</returns>
-    internal static string? Find(string name, string path = Default, string directory = "/")
+    public static string? Find(string name, string path = Default, string directory = "/")
     {
         if (name.Contains('/'))
             return IsProgram(Path.Combine(directory, name)) ? Path.GetFullPath(Path.Combine(directory, name)) : null;
@@ -22,7 +20,7 @@ internal static class ProgramPath
     }
 
     /// <summary>Strips digest and tag: <c>registry:5000/a/b:tag</c> becomes <c>registry:5000/a/b</c>.</summary>
-    internal static string FromImage(string image)
+    public static string FromImage(string image)
     {
         var name = image.Split('@', 2)[0];
         var tag = name.LastIndexOf(':');
