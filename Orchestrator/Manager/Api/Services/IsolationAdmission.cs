@@ -1,7 +1,6 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Upgrades;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services;
 

@@ -1,4 +1,3 @@
-using Orchestrator.Core.StoredData;
 using Orchestrator.Manager.Upgrades;
 
 namespace Orchestrator.Manager.Api.Upgrades;
@@ -16,7 +15,4 @@ internal static class ClusterFormat
             ?? "the leader is migrating the state: try again in a moment";
         throw ApiException.Unavailable($"nothing was changed: {reason}", ErrorCodes.UpgradeRequired);
     }
-
-    /// <summary>For a change that is safe only under a rule that managers of the previous release lack.</summary>
-    public static void RequireCurrent(ManagerContext manager) => Require(manager, Formats.Current);
 }

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
@@ -25,8 +24,6 @@ internal static class AbsoluteFolders
                 || !manager.Caller.Has(new(Verb.Use, HostPermissions.Mount)) // the search reads the nodes
                 || await manager.PathSearch.RunAsync(manager, [path], ct) is not { OnLocalDisk: true } locations)
                 continue;
-            if (manager.IsSubmission) // an older manager would not keep the service on its node
-                ClusterFormat.RequireCurrent(manager);
             if (locations is { Nodes.Count: 0, IsComplete: true })
                 foreach (var bind in bindsOfPath)
                     bind.AllowCreation();
