@@ -3,7 +3,6 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Images;

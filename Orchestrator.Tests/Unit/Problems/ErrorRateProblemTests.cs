@@ -1,7 +1,5 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Problems;
-using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Problems;
 

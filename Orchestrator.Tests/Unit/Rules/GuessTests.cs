@@ -1,6 +1,5 @@
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Orchestrator.Core.Guesses;
-using Orchestrator.Core.Model;
 using Orchestrator.Core.StoredData;
 using Orchestrator.Tests.Support.Harness;
 

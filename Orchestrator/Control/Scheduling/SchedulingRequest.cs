@@ -1,5 +1,4 @@
 using System.Text;
-using Orchestrator.Control.Access;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Scheduling;

@@ -15,8 +15,7 @@ public enum RotationSource
 public static class ManualRotations
 {
     /// <summary>The version to store in place of the requested one. It may have the current content.</summary>
-    public static SecretOrConfig Next(
-        StateSnapshot state, SecretOrConfig current, SecretOrConfig requested, RotationSource source)
+    public static SecretOrConfig Next(SecretOrConfig current, SecretOrConfig requested, RotationSource source)
     {
         if (StackObjects.StackOf(current) is null)
             return requested;

@@ -133,7 +133,7 @@ public static class Revisions
             Meta = service.Meta.Touched(now),
             Spec = spec,
             // A rule that returns here is not one that a command has added.
-            RuleBaseline = ManualRules.AfterRollback(state, service, spec).RuleBaseline,
+            RuleBaseline = ManualRules.AfterRollback(service, spec).RuleBaseline,
             Revision = service.Revision + 1,
             TemplateRevision = number,
             PreviousRevision = null,

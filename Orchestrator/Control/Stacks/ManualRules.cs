@@ -23,7 +23,7 @@ public static class ManualRules
             ? new() { Files = rules, Applied = rules }
             : null;
 
-    public static Service AfterCommand(StateSnapshot state, Service old, Service next) =>
+    public static Service AfterCommand(Service old, Service next) =>
         old.RuleBaseline is null && StackObjects.StackOf(old) is not null
             ? next with { RuleBaseline = BaselineOf(old.Spec, next.Spec) }
             : next;
@@ -35,9 +35,9 @@ public static class ManualRules
     }
 
     /// <summary>A rollback changes no file, so the next deployment is still compared with the last one.</summary>
-    public static Service AfterRollback(StateSnapshot state, Service old, ServiceSpec target)
+    public static Service AfterRollback(Service old, ServiceSpec target)
     {
-        var baseline = AfterCommand(state, old, old with { Spec = target }).RuleBaseline;
+        var baseline = AfterCommand(old, old with { Spec = target }).RuleBaseline;
         old = old with { RuleBaseline = baseline };
         return baseline is null ? old with { Spec = target } : old with
         {

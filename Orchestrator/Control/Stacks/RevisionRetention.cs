@@ -6,7 +6,7 @@ internal static class RevisionRetention
     private const int MaxKept = 10;
 
     /// <param name="revisions">the history that is about to be stored, oldest first</param>
-    public static List<StackRevision> WithoutExpired(StateSnapshot state, List<StackRevision> revisions)
+    public static List<StackRevision> WithoutExpired(List<StackRevision> revisions)
     {
         // A rollback leaves the newest revision, so its possible targets are among the earlier ones.
         var (earlier, targets) = (revisions.SkipLast(1).ToList(), new RollbackTargets(revisions));

@@ -120,7 +120,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>Returns the writes that replace the stored history with these revisions, minus expired ones.</summary>
     internal IEnumerable<Change> ChangesToStore(List<StackRevision> history)
     {
-        var kept = RevisionRetention.WithoutExpired(state, history);
+        var kept = RevisionRetention.WithoutExpired(history);
         List<Change> changes = [];
         foreach (var revision in kept)
             if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)

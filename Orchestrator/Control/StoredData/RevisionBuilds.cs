@@ -11,7 +11,7 @@ public static class RevisionBuilds
             .SelectMany(revision => Of(state.In(revision.Namespace), revision.Stack));
 
     /// <param name="state">the view of the stack's namespace</param>
-    private static IEnumerable<BuildRecord> Of(StateSnapshot state, string stack)
+    private static List<BuildRecord> Of(StateSnapshot state, string stack)
     {
         var records = new SortedDictionary<string, BuildRecord>(StringComparer.Ordinal);
         var seen = new HashSet<(string Tag, string Image)>();
@@ -29,7 +29,7 @@ public static class RevisionBuilds
                     && (records.ContainsKey(tag) || !IsBuiltElsewhere(stored.Image)))
                     Set(stored, records.GetValueOrDefault(tag)?.Image ?? stored.Image);
             }
-        return records.Values;
+        return [.. records.Values];
 
         void Set(TagBaseline baseline, string built) => records[baseline.Tag] = new()
         {

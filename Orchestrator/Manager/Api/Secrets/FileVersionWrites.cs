@@ -76,7 +76,7 @@ internal static class FileVersionWrites
         {
             SecretOrConfig[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
-            var desired = ManualRotations.Next(state, current, build(versions), source);
+            var desired = ManualRotations.Next(current, build(versions), source);
             SecretOrConfigValidator.Check(kind, desired);
             SecretOrConfigValidator.CheckDriver(manager, desired);
             // A plugin's value is unknown, so for a command it always differs.

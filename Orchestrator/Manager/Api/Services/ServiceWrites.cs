@@ -230,7 +230,7 @@ internal static class ServiceWrites
                 throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
                     + $"run swarmnet service rm {spec.Name}");
             var auth = Revisions.RegistryAuthFor(spec, old);
-            var next = ManualRules.AfterRollback(state, old, spec);
+            var next = ManualRules.AfterRollback(old, spec);
             next = next with { RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
             return UpdateChanges(state, old, next, UpdateState.RollbackStarted, Revisions.RollbackRequested, now);
         }, ct);
@@ -314,8 +314,8 @@ internal static class ServiceWrites
             // The rules that return with earlier tasks are those of earlier files, so the next deployment resets them.
             if (!isDeployment)
                 next = phase == UpdateState.RollbackStarted && !TemplateIdentity.AreSameVersion(old.Spec, next.Spec)
-                    ? next with { RuleBaseline = ManualRules.AfterRollback(state, old, next.Spec).RuleBaseline }
-                    : ManualRules.AfterCommand(state, old, next);
+                    ? next with { RuleBaseline = ManualRules.AfterRollback(old, next.Spec).RuleBaseline }
+                    : ManualRules.AfterCommand(old, next);
             var now = manager.Time.GetUtcNow();
             Change[] changes =
             [

@@ -79,7 +79,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         var current = state.ServiceNamed(spec.Name);
         if (current is not null && UserCertificates.AreRenewed(state, spec, current.Spec))
             _draft.Warn($"service {spec.Name} keeps its present certificates, which expire later");
-        if (current is not null && ManualRules.Describe(ManualRules.AfterRollback(state, current, spec)) is { } kept)
+        if (current is not null && ManualRules.Describe(ManualRules.AfterRollback(current, spec)) is { } kept)
             _draft.Warn(kept);
         var hasFailed = current?.UpdateStatus is { HasFailed: true } or { State: UpdateState.RollbackPaused };
         var isUpToDate = current is not null && !hasFailed && StackObjects.AreSame(current.Spec, _target.Resolve(spec));

@@ -47,7 +47,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
                 ForceUpdate = (current?.Spec ?? spec).Template.ForceUpdate,
             },
         };
-        spec = current is null ? spec : ManualRules.AfterRollback(state, current, spec).Spec;
+        spec = current is null ? spec : ManualRules.AfterRollback(current, spec).Spec;
         spec = MaintenancePages.KeepManual(current, spec); // maintenance mode that a user has turned on stays on
         return AutoscaledReplicas.ToStore(current, spec, isRollback: current is not null);
     }
