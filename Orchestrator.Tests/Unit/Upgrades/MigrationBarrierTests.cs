@@ -63,6 +63,21 @@ internal sealed class MigrationBarrierTests
         Assert.That(MigrationBarrier.DescribeWait(group, store.Current), Is.Null);
     }
 
+    [Test]
+    public async Task A_migration_of_several_entries_raises_the_format_only_when_it_is_applied([Values] bool isRejected)
+    {
+        var store = new StateStore();
+        var proposer = new DirectProposer(store) { Format = OldFormat };
+        var node = new Node { Id = new NodeId("a") };
+        proposer.Apply(isRejected ? [Change.Create(node)] : []);
+        var large = node with { Description = new() { Hostname = new string('a', IProposer.MaxCommandBytes) } };
+
+        var applied = await proposer.ProposeAsync(Transaction.Of(Change.Create(large)), OldFormat, default);
+
+        Assert.That(proposer.Proposals, Is.GreaterThan(1));
+        Assert.That((applied.Accepted, MigrationBarrier.IsOpen(store.Current)), Is.EqualTo((!isRejected, !isRejected)));
+    }
+
     [Test, CancelAfter(120_000)]
     public async Task The_API_serves_reads_and_backups_and_refuses_changes(CancellationToken ct)
     {

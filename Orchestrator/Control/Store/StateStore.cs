@@ -140,7 +140,7 @@ public sealed class StateStore : IStateMachine
             ? Apply(index, whole with { Changes = whole.Changes.AddRange(deletions) })
             : new Applied(index, new(RefusalKind.Missing, $"{Table.TransactionParts}"));
         if (!applied.Accepted)
-            Apply(index, new Transaction { Changes = deletions });
+            Apply(index, new Transaction { Format = _current.Format, Changes = deletions });
         return applied;
     }
 

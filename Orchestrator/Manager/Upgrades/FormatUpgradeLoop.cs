@@ -26,7 +26,7 @@ internal sealed partial class FormatUpgradeLoop(
             return new(); // this version supports no higher format
         if (FormatUpgrade.Next(node.Status, state) is not { } format)
             return new(Period);
-        if (!(await proposer.ProposeAsync(migrate(state, format), ct)).Accepted)
+        if (!(await proposer.ProposeAsync(migrate(state, format), partFormat: state.Format, ct)).Accepted)
             return Requeue.Retry;
         LogRaised(format);
         return new(Period);
