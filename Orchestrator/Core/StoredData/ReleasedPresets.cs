@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.StoredData;
 
-/// <summary>Recognizes a dump preset by its commands. Version 0.6 stores and sends only those, and so does a cluster
-/// that still has a manager of that version. Pure.</summary>
+/// <summary>Recognizes a dump preset by its commands. Version 0.6 stored only those, and a program may send them
+/// without the name. Pure.</summary>
 public static class ReleasedPresets
 {
     /// <returns>null unless a preset of this or an earlier release has exactly these commands</returns>

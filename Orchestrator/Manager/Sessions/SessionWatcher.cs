@@ -125,7 +125,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         var (stored, description) = (context.State.Node(session.Node), Description);
         // A node's number identifies it in overlay networks. Numbers are allocated one node at a time.
         var needsNumber = stored is { Number: 0 } && description.Networking is not null;
-        // Most wake-ups do not concern the stored node. An upgrade of the cluster lets more of it be stored.
+        // Most wake-ups do not concern the stored node. A new log format may let more of it be stored.
         var allowsNewFields = context.State.AllowsNewFields();
         var isUnchanged = ReferenceEquals(stored, _lastWrite.Stored)
             && ReferenceEquals(description, _lastWrite.Description) && allowsNewFields == _lastWriteHadNewFields;
@@ -179,7 +179,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
-        // After a complete set, the agent reports the details of statuses that could not be stored before.
+        // After a complete set, the agent reports its statuses again, with any fields of a new log format.
         if (_allowedNewFields != state.AllowsNewFields())
             (_view, _lastSequenceNumber, _allowedNewFields) = (AssignmentView.Empty, 0, state.AllowsNewFields());
         var delta = AssignmentDiff.Between(_view, state, session.Node, context.DelayedStops.IsDelayed);

@@ -100,7 +100,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         await RequestedTags.ResolveAsync(context, manager, http, body, stored: null);
         var dto = await new ServiceOperations(manager).CreateAsync(
-            body, RegistryHeader.Text(http), http.Flag("mayFinish"), http.RequestAborted);
+            body, RegistryHeader.Text(http), mayFinish: false, http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceCreateResponseDto);
     }
 
