@@ -15,7 +15,14 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
     public async Task<ImmutableArray<(string Host, int Port)>> QuerySrvAsync(string name, CancellationToken ct)
     {
         var records = await QueryAsync(name, (resolver, token) => resolver.ResolveSrvAsync(name, token), ct);
-        return [.. records.Select(record => (AbsoluteAsciiName(record.Target), (int)record.Port))];
+        try
+        {
+            return [.. records.Select(record => (AbsoluteAsciiName(record.Target), (int)record.Port))];
+        }
+        catch (ArgumentException)
+        {
+            throw new DiscoveryException($"cannot resolve {name}: a host name in the response is malformed");
+        }
     }
 
     /// <inheritdoc cref="QuerySrvAsync"/>
