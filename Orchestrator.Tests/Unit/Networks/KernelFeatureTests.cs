@@ -17,7 +17,7 @@ internal sealed class KernelFeatureTests
         var test = NetworkSupport.FeatureTest(hasIpv6);
         var script = test[test.IndexOf("-c") + 1];
         var run = new NetworkTools(TimeProvider.System)
-            .RunAsync("", ["sh", "-c", programs + script], "", CancellationToken.None);
+            .RunAsync("", ["sh", "-c", programs + script, "sh"], "", CancellationToken.None);
         if (module.Length == 0)
             Assert.That(await run, Is.EqualTo("sh\n"), "the last step has run");
         else
