@@ -177,6 +177,18 @@ public sealed class DesiredStackTests
     public async Task A_malformed_document_is_rejected(string document) =>
         Expect(400, await _rig.Host.PostAsync($"{Route}/deploy", document));
 
+    [TestCase("{}"), TestCase("""{"com.docker.stack.namespace":"other"}""")]
+    public async Task A_service_belongs_to_the_stack_of_the_route(string labels)
+    {
+        foreach (var image in (string[])["app:1", "app:2"])
+        {
+            var document = Document(image);
+            document["Namespaces"]![0]!["Services"]![0]!["Spec"]!["Labels"] = JsonNode.Parse(labels);
+            Expect(200, await _rig.Host.PostAsync($"{Route}/deploy", document.ToJsonString()));
+        }
+        Assert.That(await _rig.OkAsync("stack services shop"), Has.One.Match("shop_web .* app:2"));
+    }
+
     private static JsonNode Document(string image) => JsonNode.Parse($$"""
         {"ResolveImages":"never","Namespaces":[{"Services":[{"Spec":{"Name":"shop_web","Labels":{"com.docker.stack.namespace":"shop"},
          "TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} } } }]}]}

@@ -2,6 +2,8 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
@@ -23,13 +25,13 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
         var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
         manager.Audit?.Name = $"{stack} (stack)";
         var document = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DesiredStackDto, DesiredStackDto.MaxBytes);
-        var planner = new DeploymentPlanner(context, manager, stack, Normalize(document));
+        var planner = new DeploymentPlanner(context, manager, stack, Normalize(document, stack));
         var plan = await DeploymentRun.WithDeadlineAsync(http, manager, ct => planner.RunAsync(isSubmission, ct));
         await Respond.JsonAsync(http, plan, DeploymentJson.Wire.StackPlanDto);
     }
 
     /// <returns>a function that creates a copy, in which an explicit null counts as absent</returns>
-    private static Func<DesiredStackDto> Normalize(DesiredStackDto document)
+    private static Func<DesiredStackDto> Normalize(DesiredStackDto document, string stack)
     {
         // The copies share the sources' texts. Escaping them would leave several times their size in buffer pools.
         var sources = (document.Namespaces ?? []).Select(ns => ns?.Source).ToList(); // not yet validated
@@ -43,7 +45,7 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
                 throw ApiException.Bad("invalid JSON: a list must not contain null");
         var unused = Copy();
         Validate(unused);
-        return () => Interlocked.Exchange(ref unused, null) ?? Copy();
+        return () => AssignToStack(Interlocked.Exchange(ref unused, null) ?? Copy(), stack);
 
         DesiredStackDto Copy()
         {
@@ -53,6 +55,15 @@ internal sealed class DesiredStackEndpoints(ApiContext context)
                     (source.Text, source.Redacted) = text;
             return copy;
         }
+    }
+
+    /// <summary>Only this label makes a service part of the stack, for later deployments and removals.</summary>
+    private static DesiredStackDto AssignToStack(DesiredStackDto document, string stack)
+    {
+        foreach (var spec in document.Namespaces.SelectMany(ns => ns.Services).Select(service => service.Spec))
+            if (StackChanges.StackOf(spec.Labels) != stack)
+                spec.Labels = Wire.Strings(spec.Labels).SetItem(StackLabels.Namespace, stack);
+        return document;
     }
 
     private static void Validate(DesiredStackDto document)
