@@ -60,6 +60,7 @@ internal sealed class VolumeBackupTests
         await RunAsync("volume", "backup", "--schedule", "", "data");
         Assert.That((await _daemon.SwarmnetAsync("volume", "restore", "data")).Errors, Does.Contain("--command"));
         Assert.That((await _daemon.SwarmnetAsync("volume", "restore", "--command", "true", "data")).Errors, Does.Contain("whole dump"));
+        await _daemon.Api.WaitRunningAsync("db", 1); // a failed load restarts the task on its earlier copy
         var restore = await _daemon.SwarmnetAsync("volume", "restore", "--command", $"sh -c 'cat >{_mount}/restored; echo skipped >&2'", "data");
         restore.Succeeded();
         Assert.That(restore.Errors, Does.Contain("standard error ends with: skipped"));
