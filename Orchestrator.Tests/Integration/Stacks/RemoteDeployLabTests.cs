@@ -55,7 +55,7 @@ public sealed class RemoteDeployLabTests
         Assert.That(await ExecAsync("/conf/show; cat /in/row /state.db"), Is.EqualTo("one one one one kept kept"));
 
         await DeployAsync("red", "two");
-        Assert.That(await OnLaptopAsync($"cd {_checkouts}; s --context red stack deploy shop"), Does.Contain("up to date"));
+        Assert.That(await OnLaptopAsync($"cd {_checkouts}; s --context red stack deploy shop"), Does.Contain("Nothing was changed"));
 
         await ExecAsync("echo edited >/site/index");
         Assert.That(await DeployAsync("red", "three", exitCode: 6), Does.Contain("not applied to /site,"));
