@@ -17,7 +17,9 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
         while (current > 0 && (OnlyRotatesFiles(history[current - 1], history[current])
             || OnlyRunsOneShots(history[current - 1], history[current]) || OnlyPreparesCommand(history[current])))
             current--;
-        var earlier = history.Take(current).ToList();
+        // Returning to the time after a removal of all services would only remove them again.
+        var earlier = history.Take(current)
+            .Where(revision => revision is not { IsExternal: true, Services.IsEmpty: true }).ToList();
         return (earlier.FindLast(IsSafe) ?? earlier.FindLast(revision => !revision.HasFailed))?.Number;
     }
 
