@@ -177,16 +177,20 @@ internal sealed class PreviewPageTests
     }
 
     [Test]
-    public async Task Another_project_gets_a_fresh_draft_and_the_warning_about_its_override_file()
+    public async Task Another_project_gets_a_fresh_draft_and_must_choose_about_its_override_file()
     {
         var page = await OpenAsync("deploy");
         await page.DropAsync(Project("first", ("compose.yaml", Compose()), (".env", "PASSWORD=first")));
         await Expect(page.Button("Remove the file .env")).ToBeVisibleAsync();
-        await page.DropAsync(Project("second", ("compose.yaml", Compose()), ("compose.override.yaml", "services: {}")));
+        await page.DropAsync(Project("second", ("compose.yaml", Compose()), ("compose.override.yaml", "services: {extra: {image: busybox}}")));
         await Expect(page.GetByLabel("Stack name")).ToHaveValueAsync("second");
         await Expect(page.Button("Remove the file .env")).ToHaveCountAsync(0);
         await page.Button("Preview and deploy").ClickAsync();
-        await Expect(page.Preview()).ToContainTextAsync("compose.override.yaml: warning: this file is not read");
+        await Expect(page.Preview()).ToContainTextAsync("select \"Merge compose.override.yaml\"");
+        await page.Keyboard.PressAsync("Escape");
+        await page.GetByLabel("Merge compose.override.yaml").CheckAsync();
+        await page.Button("Preview and deploy").ClickAsync();
+        await Expect(page.Preview()).ToContainTextAsync("second_extra");
     }
 
     [Test]

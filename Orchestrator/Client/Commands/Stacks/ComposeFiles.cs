@@ -42,6 +42,12 @@ internal static class ComposeFiles
         return plan;
     }
 
+    /// <returns>empty if a flag or <c>COMPOSE_FILE</c> has chosen the files</returns>
+    public static List<SkippedOverride> SkippedOverrides(Invocation cli, InputFiles files) =>
+        files.Named.Count == 0 && Array.Find(DefaultNames, name => IsPresent(files, name)) is { } main
+        && OverridesOf(files, main).ToList() is [_, ..] skipped
+        && StackPlanner.FilesOfVariable(NamedInput(cli, files, stack: "")).Length == 0 ? skipped : [];
+
     /// <inheritdoc cref="StackPlanner.Merge"/>
     public static string Merge(Invocation cli, InputFiles files, bool keepsVariables) =>
         Read(cli, () => StackPlanner.Merge(InputOf(cli, files, stack: ""), keepsVariables, all => Warn(cli, all)),
@@ -74,9 +80,12 @@ internal static class ComposeFiles
 
     private static ComposeInput InputOf(Invocation cli, InputFiles files, string stack)
     {
-        var input = files.ToInput(stack, files.Named) with { EnvironmentFiles = [.. cli.List(EnvironmentFiles)] };
+        var input = NamedInput(cli, files, stack);
         return input.Files.IsEmpty ? WithDefaultFiles(files, input) : input;
     }
+
+    private static ComposeInput NamedInput(Invocation cli, InputFiles files, string stack) =>
+        files.ToInput(stack, files.Named) with { EnvironmentFiles = [.. cli.List(EnvironmentFiles)] };
 
     /// <summary>Beside a standard name, COMPOSE_FILE may name the files for development or those for production. Only
     /// an env file that the command names shows that it is meant for this deployment.</summary>
@@ -119,13 +128,14 @@ internal static class ComposeFiles
         if (found == DefaultNames[2] && IsPresent(files, DefaultNames[3]))
             files.Context.Error.WriteLine($"{found}: warning: this file is read, although Docker Compose would read "
                 + $"{DefaultNames[3]}. Select one with -c");
-        // Not merged, because an override file often has settings for development.
-        foreach (var name in DefaultNames.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal)))
-            if (IsPresent(files, name))
-                files.Context.Error.WriteLine($"{name}: warning: this file is not read, although Docker Compose would "
-                    + $"merge it. To merge it, add -c {found} -c {name}; to leave it out, add -c {found}");
+        foreach (var skipped in OverridesOf(files, found))
+            files.Context.Error.WriteLine(skipped.Warning(files.Context));
         return found;
     }
+
+    private static IEnumerable<SkippedOverride> OverridesOf(InputFiles files, string main) =>
+        DefaultNames.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal))
+            .Where(name => IsPresent(files, name)).Select(name => new SkippedOverride(main, name));
 
     /// <summary>An unreadable file counts as existing. The error is reported when the file is loaded.</summary>
     private static bool IsPresent(InputFiles files, string name) =>

@@ -13,6 +13,8 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
 
     public async Task<int> RunAsync(CancellationToken ct)
     {
+        foreach (var skipped in ComposeFiles.SkippedOverrides(cli, files))
+            await skipped.RequireChoiceAsync(cli, deployment.Stack, ct);
         await using var images = new StackBuild(cli, deployment.IsDryRun);
         try
         {

@@ -1,6 +1,6 @@
 /** A compose file, and the files that it names: what would change, then the change itself. */
 import { act } from './act.js';
-import { draft, fileFlags, isStackName, projectFiles, restoreDraft, saveDraft, takeFiles } from './draft.js';
+import { draft, fileFlags, isStackName, overrideName, projectFiles, restoreDraft, saveDraft, takeFiles } from './draft.js';
 import { filesOf, hasFiles } from './dropped.js';
 import { quotaSummary } from './namespaces.js';
 import { link } from './route.js';
@@ -170,6 +170,17 @@ function draw() {
                         }),
                         'Remove services that are not in the file',
                     ),
+                    overrideName()
+                        && h(
+                            'label',
+                            { class: 'choice' },
+                            h('input', {
+                                type: 'checkbox',
+                                checked: draft.mergesOverride,
+                                onchange: event => set('mergesOverride', event.target.checked),
+                            }),
+                            `Merge ${overrideName()}`,
+                        ),
                 ),
                 h('ul', { class: 'plain' }, fileList()),
                 fileButtons(),

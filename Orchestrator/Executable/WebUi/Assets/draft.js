@@ -7,7 +7,7 @@ import { redraw } from './view.js';
 
 const UsualNames = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
 
-/** The command reads none of these, but warns about them. */
+/** The command reads these only if a flag names them. */
 const Override = /^(docker-)?compose\.override\.ya?ml$/;
 
 /** A top-level key of a Compose file or a Kubernetes manifest. */
@@ -27,6 +27,7 @@ const emptyDraft = () => ({
     /** The whole text was replaced after the files were added, so they may be those of another project. */
     areFilesInDoubt: false,
     prune: false,
+    mergesOverride: false,
     /** Why files were not taken. */
     problem: '',
 });
@@ -38,10 +39,11 @@ const owner = () => `${session.User} ${session.ExpiresAt} ${currentNamespace()}`
 
 /** Keeps the draft for a reload of this tab, except for the content of the other files, which may be secrets. */
 export function saveDraft() {
-    const { stack, name, text, prune } = draft;
+    const { stack, name, text, prune, mergesOverride } = draft;
     const lacking = [...draft.lacking, ...draft.files.keys()];
     try {
-        sessionStorage.setItem(StorageKey, JSON.stringify([owner(), { stack, name, text, prune, lacking }]));
+        const saved = { stack, name, text, prune, mergesOverride, lacking };
+        sessionStorage.setItem(StorageKey, JSON.stringify([owner(), saved]));
     } catch {
         sessionStorage.removeItem(StorageKey); // the text exceeds the browser's quota
     }
@@ -99,8 +101,13 @@ async function mainOf(files, folder) {
 /** The draft as it is now. */
 export const projectFiles = () => new ProjectFiles(draft.name, draft.text, draft.files);
 
-/** Only a command that chooses the compose file itself warns about an override file. */
-export const fileFlags = () =>
-    UsualNames.includes(draft.name) && [...draft.files.keys()].some(name => Override.test(name))
-        ? []
-        : [`--compose-file=${draft.name}`];
+/** The file that Docker Compose would merge into the compose file, if the draft has one. */
+export const overrideName = () =>
+    UsualNames.includes(draft.name) ? [...draft.files.keys()].find(name => Override.test(name)) : undefined;
+
+/** Only a command that chooses the compose file itself checks whether it may skip an override file. */
+export function fileFlags() {
+    const override = overrideName();
+    if (override && !draft.mergesOverride) return [];
+    return [draft.name, ...(override ? [override] : [])].map(name => `--compose-file=${name}`);
+}
