@@ -11,13 +11,14 @@ public enum RotationSource
     Rollback,
 }
 
-/// <summary>Keeps a command's rotation of a secret or config until its stack's files change it. Pure.</summary>
+/// <summary>Keeps a command's rotation of a secret until its stack's files change it, because the files may still
+/// have a leaked value. A config gets no such protection, and follows the files. Pure.</summary>
 public static class ManualRotations
 {
     /// <summary>The version to store in place of the requested one. It may have the current content.</summary>
     public static SecretOrConfig Next(SecretOrConfig current, SecretOrConfig requested, RotationSource source)
     {
-        if (StackObjects.StackOf(current) is null)
+        if (current is not Secret || StackObjects.StackOf(current) is null)
             return requested;
         var (digest, isSame) = (DigestOf(requested), HaveSameContent(current, requested));
         if (source == RotationSource.Deployment)
@@ -34,19 +35,19 @@ public static class ManualRotations
 
     /// <summary>Whether a deployment of the desired content leaves the current one.</summary>
     public static bool Keeps(SecretOrConfig current, SecretOrConfig desired) =>
-        current.IsManual && current.DeployedDigest == DigestOf(desired);
+        current is Secret { IsManual: true } && current.DeployedDigest == DigestOf(desired);
 
     public static bool HaveSameContent(SecretOrConfig one, SecretOrConfig other) => DigestOf(one) == DigestOf(other);
 
     /// <param name="desired">has the content that was not applied</param>
     public static string Describe(StateSnapshot state, SecretOrConfig current, SecretOrConfig desired)
     {
-        var (kind, name) = (current is Secret ? "secret" : "config", current.Name);
+        var name = current.Name;
         var command = FileVersions.Of(state, current).FirstOrDefault(old => HaveSameContent(old, desired)) is { } stored
             ? $"rollback --to {stored.Number} {name}"
             : $"update {name} FILE";
-        return $"kept {kind} {name}, which a command has rotated. Put its new content into the files, or restore the "
-            + $"earlier one: swarmnet {kind} {command}{Namespaces.Flag(current.Namespace)}";
+        return $"kept secret {name}, which a command has rotated. Put its new content into the files, or restore the "
+            + $"earlier one: swarmnet secret {command}{Namespaces.Flag(current.Namespace)}";
     }
 
     internal static string DigestOf(SecretOrConfig file) => Convert.ToHexString(SHA256.HashData(

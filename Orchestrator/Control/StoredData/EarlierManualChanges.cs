@@ -22,7 +22,7 @@ internal static class EarlierManualChanges
                     && last.Services.FirstOrDefault(one => one.Spec.Name == service.Spec.Name) is { } recorded
                     && ManualRules.BaselineOf(recorded.Spec, service.Spec) is { } baseline)
                     yield return Change.Update(service with { RuleBaseline = baseline });
-                else if (value is SecretOrConfig file
+                else if (value is Secret file
                     && FileVersions.Of(state, file).IntersectBy(last.Files.Select(one => one.Id), one => one.Id)
                         .FirstOrDefault() is { } old
                     && !ManualRotations.HaveSameContent(old, file) && (bytes += file.Data.Length) <= MaxBytes)

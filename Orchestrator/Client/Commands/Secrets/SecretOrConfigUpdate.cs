@@ -82,8 +82,10 @@ internal static class SecretOrConfigUpdate
         var before = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
         var response = cli.IsOn("--dry-run") ? null : await create(name);
         if (before[0].Stack is { } stack)
-            cli.Error.WriteLine($"Warning: deployments of stack {stack} keep this content of {name} only until the "
-                + "stack's files change it. Change it there too.");
+            cli.Error.WriteLine(kind == SecretOrConfigClient.Secret
+                ? $"Warning: deployments of stack {stack} keep this content of {name} only until the stack's files "
+                    + "change it. Change it there too."
+                : $"Warning: the next deployment of stack {stack} resets {name}. Change it in the stack's files too.");
         if (response is null)
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);

@@ -30,7 +30,7 @@ public abstract record SecretOrConfig : StoreObject, INamespaced
     /// reader test guesses, so it appears in no API response.</summary>
     [Key(10)] public string DeployedDigest { get; init; } = "";
 
-    /// <summary>A command gave a stack's object this content.</summary>
+    /// <summary>A command gave a stack's secret this content. It has no effect on a config.</summary>
     [Key(11)] public bool IsManual { get; init; }
 
     public override string Key => Id.Value;

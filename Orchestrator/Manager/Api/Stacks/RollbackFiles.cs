@@ -28,7 +28,7 @@ internal sealed class RollbackFiles(
             }
             else if (current is Secret secret && ReasonToKeep(secret, file.Name) is { } reason)
                 draft.Warn($"secret {file.Name} keeps its present content, {reason}");
-            else if (current is { IsManual: true })
+            else if (current is Secret { IsManual: true })
                 draft.Warn(ManualRotations.Describe(state, current, recorded));
             else
             {

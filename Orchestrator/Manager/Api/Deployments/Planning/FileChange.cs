@@ -19,7 +19,7 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
     public bool IsRotation => Action == StackChangeDto.Rotate;
 
     /// <summary>The files now have the content that a command or a rollback has stored.</summary>
-    public bool IsAdopted => !IsRotation && Current is { DeployedDigest.Length: > 0 }
+    public bool IsAdopted => !IsRotation && Current is Secret { DeployedDigest.Length: > 0 }
         && Desired is { Data: not null } or { Driver: not null }
         && StackChanges.StackOf(Desired.Labels) == StackChanges.StackOf(Current.Labels);
 
@@ -60,7 +60,7 @@ internal sealed record FileChange(FileKind Kind, DesiredFileDto Planned, SecretO
             return StackChangeDto.None;
         }
         var hasOtherOwner = StackChanges.StackOf(desired.Labels) != StackChanges.StackOf(current.Labels);
-        if (current.IsManual && !hasOtherOwner && (current is Secret || shown.Data is not null)
+        if (current is Secret { IsManual: true } && !hasOtherOwner
             && SecretOrConfigMapper.FromDto(kind, current.Id, desired) is var content
             && ManualRotations.Keeps(current, content))
         {
