@@ -106,7 +106,7 @@ public sealed partial class Agent : IDisposable
             _engineMonitor.OnNetworkingOrImagesChanged();
             _imageGuard.ImagesChanged();
         };
-        _streams = new StreamServer(context, new StreamHandlers(context, runners, _images, _archive).For);
+        _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _engineMonitor.Current.RunsContainers);
         _worker = new Worker(context, runners, outbox, _lister) { ListFailed = _engineMonitor.RequestRefresh };
         _managers = new ManagerList(context.Options.Managers, context.Options.BootstrapManagers);

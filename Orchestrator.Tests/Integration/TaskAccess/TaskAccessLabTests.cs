@@ -75,6 +75,12 @@ internal sealed class TaskAccessLabTests(string runtime)
             "input red 3");
         await Eventually.Get("the removal of the job", () => _cluster.MustAsync("service ls"), list => !list.Output.Contains("-exec-", StringComparison.Ordinal));
         await _cluster.MustAsync("service rm broken");
+        // An attached command would be in the archive no later than a detached one that follows it.
+        var job = (await _cluster.MustAsync("exec --new --detach web echo later")).Output.Trim();
+        await _cluster.MustAsync($"service wait {job}");
+        await _cluster.MustAsync($"service rm {job}");
+        await Eventually.Get("the archived output", () => _cluster.RunAsync("service", "logs", "--raw", "--since", "1h", job), log => log.Output == "later\n");
+        Assert.That((await _cluster.RunAsync("service", "logs", "--since", "1h", "broken")).Output, Does.Not.Contain("input"));
     }
 
     [Test]

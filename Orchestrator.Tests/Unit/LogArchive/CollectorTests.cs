@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Core.Audit;
 using Orchestrator.Core.LogArchive;
-using Orchestrator.Core.Primitives.Tunnels;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.NodeAgent.LogArchive;
 using Orchestrator.NodeAgent.Plugins;
@@ -126,24 +126,17 @@ public sealed class CollectorTests
     }
 
     [Test, CancelAfter(120_000)]
-    public async Task The_output_of_a_command_is_archived_up_to_a_limit_and_reaches_its_client_whole(CancellationToken ct)
+    public async Task A_source_says_whether_it_is_a_command([Values] bool isCommand, CancellationToken ct)
     {
+        await RunTaskAsync("echo migrated");
+        var labels = isCommand ? StringMap.Empty.Add(OneOffLabels.Detached, "true") : StringMap.Empty;
+        _tasks = [_tasks[0] with { Assignment = _tasks[0].Assignment with { ServiceLabels = labels } }];
         Start();
-        byte[] sent =
-        [
-            .. TaskFrame.Of(TaskFrameKind.Data, "mig").ToBytes(), .. TaskFrame.Of(TaskFrameKind.Credit, 5).ToBytes(),
-            .. TaskFrame.Of(TaskFrameKind.Data, "rated\n").ToBytes(), .. TaskFrame.Of(TaskFrameKind.Stderr, "slow\n").ToBytes(),
-            .. Enumerable.Repeat(TaskFrame.Of(TaskFrameKind.Data, new string('x', 59_999) + "\n"), 30).SelectMany(frame => frame.ToBytes()),
-        ];
-        using var client = new MemoryStream();
-        await using (var recorder = new CommandRecorder(client, ArchiveHost.Source("web", "t1"), Run.Queue, TimeProvider.System))
-            foreach (var part in sent.Chunk(4099).SelectMany((part, at) => at == 0 ? part.Chunk(3) : [part]))
-                await recorder.WriteAsync(part, ct);
+        Assert.That(await Run.Containers.WaitUntilQueuedAsync(Assignments.Id(1), ct));
         await SendAllAsync(ct);
-        Assert.That(client.ToArray().SequenceEqual(sent));
-        Assert.That(
-            (await _manager.ReadAsync()).Select(line => line.Length > 100 ? "x" : line),
-            Is.EqualTo(Enumerable.Repeat("x", 18).Prepend("slow").Prepend("migrated").Append("gap")));
+        _manager.Restart();
+        Assert.That(await _manager.ReadAsync(), Is.EqualTo(["migrated"]));
+        Assert.That((await _manager.ViewAsync()).Sources.Single().Source.IsCommand, Is.EqualTo(isCommand));
     }
 
     private static string Request(int number) =>

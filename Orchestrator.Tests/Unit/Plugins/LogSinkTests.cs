@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Plugins;
 using Orchestrator.NodeAgent.Plugins;
 using Orchestrator.NodeAgent.Runtime;
@@ -51,6 +52,25 @@ public sealed class LogSinkTests
         var last = Lines[^1];
         Assert.That($"{last["namespace"]} {last["task"]} {last["container"]} {last["node"]} {last["stream"]} {last["partial"]}",
             Is.EqualTo($"default {Assignments.Of().TaskName} main host1 stdout true"));
+    }
+
+    [Test]
+    public async Task The_output_of_a_detached_command_is_not_sent([Values] bool hasCheckpoint)
+    {
+        await RunTaskAsync("echo secret");
+        var labels = StringMap.Empty.Add(OneOffLabels.Detached, "true");
+        var command = _tasks[0] with { Assignment = _tasks[0].Assignment with { TaskId = Assignments.Id(2), ServiceLabels = labels } };
+        var earlier = new SinkProgress(Positions, NullLogger.Instance);
+        if (hasCheckpoint)
+            earlier.Put(SinkCursor.Of(command).Single().Container);
+        earlier.Save();
+        var id = await RunTaskAsync("echo plain");
+        _tasks = _tasks.Insert(0, command);
+        Start();
+        await ReceivedAsync("plain");
+        await StopAsync();
+        Assert.That(Texts, Is.EqualTo(["plain"]));
+        Assert.That(new SinkProgress(Positions, NullLogger.Instance).Load().Select(saved => saved.Id), Is.EqualTo([id]));
     }
 
     [Test]

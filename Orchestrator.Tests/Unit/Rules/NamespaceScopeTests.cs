@@ -34,6 +34,7 @@ public sealed class NamespaceScopeTests
         ["Images/DeclaredVolumes.cs"] = "reads only nodes",
         ["Images/ImageTag.cs"] = "checks whether any namespace built a shared tag, and names none",
         ["Images/ClusterImageEndpoints.cs"] = "lists all images only for a cluster-wide caller",
+        ["Logs/ArchivedCommands.cs"] = "reads only the events of tasks that a scoped log has, and returns none",
         ["Logs/ServiceLog.cs"] = "follows the services of a scoped lookup",
         ["Networks/NetworkWrites.cs"] = "checks whether other namespaces use a network, and names none",
         ["Services/DefaultsAdmission.cs"] = "finds claims on the hosts' paths, and names no service of another namespace",

@@ -48,20 +48,6 @@ internal sealed partial class ArchiveCollector(
         await run.Shipper.WaitUntilSentAsync(limit);
     }, ct);
 
-    /// <summary>Serves a command's stream, and archives the output if the request names a source for it.</summary>
-    public async Task RecordAsync(ExecStreamRequest exec, Stream client, Func<Stream, Task> serve, CancellationToken ct)
-    {
-        if (exec.ArchivedAs is not { } source || _run is not { ReadsTasks: true } run)
-        {
-            await serve(client);
-            return;
-        }
-        await using var recorder = new CommandRecorder(
-            client, NewSource(source with { TaskId = exec.TaskId.Value }), run.Queue, agent.Clock);
-        await serve(recorder);
-        await WaitBrieflyAsync((_, limit) => run.SaveAsync(limit), ct);
-    }
-
     public async Task RunAsync(CancellationToken ct)
     {
         while (Settings.Archive == ArchiveMode.Off)

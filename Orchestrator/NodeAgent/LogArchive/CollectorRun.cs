@@ -32,8 +32,6 @@ internal sealed partial class CollectorRun(
     /// <summary>A run does not follow a change of this setting: it must be replaced.</summary>
     public bool ReadsTasks { get; } = settings().Archive == ArchiveMode.All;
 
-    public ChannelWriter<SinkEntry> Queue => queue.Writer;
-
     /// <summary>Completes when the spool has everything that is in the queue and in the files now.</summary>
     public async Task SaveAsync(CancellationToken ct)
     {

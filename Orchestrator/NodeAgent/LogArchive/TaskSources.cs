@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.NodeAgent.Plugins;
 using Orchestrator.NodeAgent.Runtime;
@@ -124,6 +125,7 @@ internal sealed class TaskSources(
         Group = ArchivedOutput.GroupOf(task.Assignment.Namespace, cursor.ServiceName, task.Assignment.ServiceLabels),
         ServiceId = cursor.ServiceId, TaskId = cursor.TaskId, Slot = task.Assignment.Slot, Container = cursor.Name,
         IsSidecar = cursor.Id != task.ContainerId,
+        IsCommand = task.Assignment.ServiceLabels.ContainsKey(OneOffLabels.Detached),
     };
 
     private void Add(SinkCursor cursor)

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Orchestrator.Core.Logging;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Plugins;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
@@ -49,8 +50,12 @@ internal sealed class LogSink(
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var withheld = tasks().Where(IsWithheld).Select(task => task.Assignment.TaskId.Value).ToHashSet();
         foreach (var saved in checkpoints.Load())
-            AddReader(saved);
+            if (withheld.Contains(saved.TaskId))
+                checkpoints.Remove(saved);
+            else
+                AddReader(saved);
         var sending = SendAsync(stop.Token);
         try
         {
@@ -70,10 +75,13 @@ internal sealed class LogSink(
         }
     }
 
+    /// <summary>The output of <c>exec --new</c> needs a permission, which a sink's readers may lack.</summary>
+    private static bool IsWithheld(TaskRecord task) => task.Assignment.ServiceLabels.ContainsKey(OneOffLabels.Detached);
+
     private async Task ScanAsync(CancellationToken ct)
     {
         var states = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (cursor, state) in tasks().SelectMany(SinkCursor.Of))
+        foreach (var (cursor, state) in tasks().Where(task => !IsWithheld(task)).SelectMany(SinkCursor.Of))
         {
             states[cursor.Id] = state;
             if (_runs.ContainsKey(cursor.Id))

@@ -3,7 +3,6 @@ using Orchestrator.NodeAgent.Backups;
 using Orchestrator.NodeAgent.Backups.RestoreTests;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
-using Orchestrator.NodeAgent.LogArchive;
 using Orchestrator.NodeAgent.Logs;
 using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.NodeAgent.Runtime;
@@ -15,11 +14,10 @@ using Orchestrator.NodeAgent.Volumes.Moves;
 
 namespace Orchestrator.NodeAgent.Streams;
 
-internal sealed class StreamHandlers(
-    AgentContext agent, RunnerTable runners, ImageAgent images, ArchiveCollector archive)
+internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, ImageAgent images)
 {
     private readonly TaskLogReader _reader = new(agent, runners);
-    private readonly TaskAccessHandlers _access = new(agent, runners, archive);
+    private readonly TaskAccessHandlers _access = new(agent, runners);
     private readonly ResticAgent _restic =
         new(agent.Runtime as IVolumeRuntime, agent.Options.DataDirectory, agent.Clock);
     private readonly VolumeTransferAgent _transfers = VolumeTransferAgent.Of(agent);

@@ -1,4 +1,3 @@
-using Orchestrator.NodeAgent.LogArchive;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -10,7 +9,7 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.TaskAccess;
 
 /// <summary>Serves commands, copies and forwarded connections for the tasks of this node.</summary>
-internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners, ArchiveCollector archive)
+internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners)
 {
     private readonly ContainerLookup _containers = new(runners);
 
@@ -23,8 +22,8 @@ internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners
 
     public StreamHandler? For(StreamRequest request) => _access is not { } access ? null : request switch
     {
-        ExecStreamRequest exec => InTask(exec.TaskId, exec.Container, (container, client, ct) =>
-            archive.RecordAsync(exec, client, stream => access.ExecAsync(container, exec, stream, ct), ct)),
+        ExecStreamRequest exec => InTask(
+            exec.TaskId, exec.Container, (container, client, ct) => access.ExecAsync(container, exec, client, ct)),
         CopyStreamRequest copy => InTask(
             copy.TaskId, copy.Container, (container, client, ct) => access.CopyAsync(container, copy, client, ct)),
         PortStreamRequest port => InTask(port.TaskId, "", async (container, client, ct) =>

@@ -70,6 +70,9 @@ public sealed record ArchiveSource
 
     /// <summary>An init container or a sidecar.</summary>
     [Key(8)] public bool IsSidecar { get; init; }
+
+    /// <summary>Whether a container runs the command of <c>exec --new</c>; null if the source is unmarked.</summary>
+    [Key(9)] public bool? IsCommand { get; init; }
 }
 
 /// <summary>Consecutive records of one source. Without <see cref="Data"/>, it describes such records.</summary>

@@ -33,8 +33,7 @@ public sealed record ExecStreamRequest : StreamRequest
     /// because PostgreSQL as PID 1 restarts if it inherits one.</summary>
     [Key(10)] public bool KillsChildrenFirst { get; init; }
 
-    /// <summary>If set, the node archives the output, and adds the fields about itself and the task.</summary>
-    [Key(11)] public ArchiveSource? ArchivedAs { get; init; }
+    // Key 11 is reserved.
 
     /// <summary>If set, the task's image. Its entrypoint then precedes <see cref="Command"/>, and its own command
     /// replaces an empty one.</summary>

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services;
 
@@ -28,7 +29,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Get, "/json", Verb.Read, "engine", InspectAsync);
         Map(Get, "/stats", Verb.Read, "container-usage", ForwardAsync);
         Map(Post, "/wait", Verb.Read, "container-usage", ForwardAsync);
-        Map(Get, "/logs", Verb.Read, "container-log", ForwardAsync);
+        Map(Get, "/logs", Verb.Read, "container-log", LogsAsync);
         // With the right arguments, ps prints the environment.
         Map(Get, "/top", Verb.Read, "container-process", ForwardAsync);
         foreach (var action in new[] { "/archive", "/export", "/changes" })
@@ -69,6 +70,15 @@ internal sealed class ContainerEndpoints(ApiContext context)
 
     private static Task HijackAsync(HttpContext http, LocatedContainer container, string target) =>
         container.Engine.HijackAsync(http, target);
+
+    private async Task LogsAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        var caller = Caller.Of(http);
+        if (!ServicePrivileges.IsExempt(caller))
+            CommandOutput.Require(
+                caller, context.Manager, await FindInspectedAsync(http, container.Engine, container.Id));
+        await ForwardAsync(http, container, target);
+    }
 
     private static async Task InspectAsync(HttpContext http, LocatedContainer container, string target)
     {

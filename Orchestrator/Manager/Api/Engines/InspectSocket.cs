@@ -34,12 +34,15 @@ internal sealed record InspectSocket(Action<string> Refused)
             http.Response.OnStarting(() =>
             {
                 // Not the path, which the task chooses, and which everyone who sees the problem would read.
-                if (http.Response.StatusCode == StatusCodes.Status403Forbidden)
+                if (http.Response.StatusCode == StatusCodes.Status403Forbidden && !IsForLog(http))
                     socket.Refused($"{http.Request.Method} {RouteOf(http)}".TrimEnd());
                 return Task.CompletedTask;
             });
         return next(http);
     }
+
+    /// <summary>A log shipper requests every log. It is refused only the output of commands, as intended.</summary>
+    private static bool IsForLog(HttpContext http) => http.RequiredPermission()?.Kind is "log" or "container-log";
 
     private static string? RouteOf(HttpContext http) => (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText;
 }

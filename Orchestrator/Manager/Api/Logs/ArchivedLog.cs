@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Core.LogArchive;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.LogArchive;
 using Orchestrator.Manager.Streams;
 
@@ -16,7 +17,6 @@ internal sealed class ArchivedLog
     private readonly LogOptions _options;
     private readonly LogSearch? _search;
     private readonly Dictionary<string, ArchivedSource> _sources;
-    private readonly ILookup<string, ArchivedSource> _byTask;
 
     /// <param name="selects">the tasks of the request</param>
     public ArchivedLog(
@@ -30,7 +30,6 @@ internal sealed class ArchivedLog
                 && (!(source.Last.Begin < created) || _state.Service(new(source.Source.ServiceId)) is not null)
                 && (HasPeriod || IsReadHere(source)))
             .DistinctBy(source => source.Source.Id).ToDictionary(source => source.Source.Id, StringComparer.Ordinal);
-        _byTask = _sources.Values.ToLookup(source => source.Source.TaskId, StringComparer.Ordinal);
     }
 
     /// <summary>The request names a period, so it includes the tasks and services that are gone.</summary>
@@ -44,9 +43,31 @@ internal sealed class ArchivedLog
     /// <summary>The time of the oldest line; null if there is none.</summary>
     public DateTimeOffset? Oldest => _sources.Values.Min(source => (DateTimeOffset?)source.Spans[0].From);
 
+    /// <summary>Why the caller may not read some selected sources; null if none is hidden.</summary>
+    public ApiException? Denial { get; private set; }
+
+    private ILookup<string, ArchivedSource> ByTask =>
+        field ??= _sources.Values.ToLookup(source => source.Source.TaskId, StringComparer.Ordinal);
+
     private ArchiveQuery Period => new(_view.Groups) { Since = _options.Since, Until = _search?.Until };
 
-    public ArchiveSource? Find(TaskId task) => _byTask[task.Value].FirstOrDefault()?.Source;
+    /// <summary>Removes the <see cref="CommandOutput"/> that the caller may not read. Call it first.</summary>
+    public async Task HideCommandsAsync(ManagerContext manager, CancellationToken ct)
+    {
+        if (ServicePrivileges.IsExempt(manager.Caller))
+            return;
+        var commands = await ArchivedCommands.FindAsync(manager, _sources.Values.Select(found => found.Source), ct);
+        foreach (var service in commands.GroupBy(source => (Id: new ServiceId(source.ServiceId), source.Group.Name)))
+        {
+            if (CommandOutput.DenialOf(manager, service.Key.Id, service.Key.Name) is not { } denial)
+                continue;
+            Denial = denial;
+            foreach (var source in service)
+                _sources.Remove(source.Id);
+        }
+    }
+
+    public ArchiveSource? Find(TaskId task) => ByTask[task.Value].FirstOrDefault()?.Source;
 
     /// <summary>Whether the task's node cannot have a requested line that the archive lacks.</summary>
     public bool HasAllOf(ServiceTask task, DateTimeOffset now)
@@ -54,7 +75,7 @@ internal sealed class ArchivedLog
         // A minute covers the clocks' skew, and a last run of the container that has not arrived yet.
         var hasEnded = task.Status.State.IsTerminal() && task.Status.Timestamp < now.AddMinutes(-1);
         return task.Meta.CreatedAt.AddMinutes(-1) > _search?.Until
-            || (!_options.AllContainers && _byTask[task.Key].Any(source =>
+            || (!_options.AllContainers && ByTask[task.Key].Any(source =>
                 (hasEnded && source.Last.IsComplete) || source.Last.To.AddSeconds(-1) > _search?.Until));
     }
 

@@ -39,8 +39,9 @@ internal sealed class LogEndpoints(ApiContext context)
             await RemovedAsync(http, manager, e, ct);
             return;
         }
+        CommandOutput.Require(manager, service.Id, service.Spec);
         var log = await ReadingAsync(http, manager, group => group.Name == service.Spec.Name, _ => true, ct);
-        await ServicesAsync(http, manager, [service.Id], log, service.Spec.Template.Container.Tty, ct);
+        await ServicesAsync(http, manager, [service], log, service.Spec.Template.Container.Tty, ct);
     }
 
     /// <summary>Merges the logs of the stack's services by time. A period includes its removed services.</summary>
@@ -53,12 +54,12 @@ internal sealed class LogEndpoints(ApiContext context)
             http, manager, group => group.Stack == stack || names.Contains(group.Name), _ => true, ct);
         if (services.Count == 0 && log.Archived is { IsEmpty: true, HasDroppedLines: false })
             throw ApiException.Missing($"nothing found in stack: {stack}");
-        await ServicesAsync(http, manager, [.. services.Select(service => service.Id)], log, tty: false, ct);
+        await ServicesAsync(http, manager, services, log, tty: false, ct);
     }
 
     private static async Task NamespaceAsync(HttpContext http, ManagerContext manager, CancellationToken ct) =>
         await ServicesAsync(
-            http, manager, [.. manager.State.Services.Values.Select(service => service.Id)],
+            http, manager, manager.State.Services.Values,
             await ReadingAsync(http, manager, _ => true, _ => true, ct), tty: false, ct);
 
     private static async Task TaskAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
@@ -75,6 +76,7 @@ internal sealed class LogEndpoints(ApiContext context)
             return;
         }
         var spec = state.SpecOf(task);
+        CommandOutput.Require(manager, task.ServiceId, spec);
         var log = await ReadingAsync(
             http, manager, group => group.Name == spec.Name, source => source.TaskId == task.Key, ct);
         ContainerChoice.Require(state, [task], [], log.Options.Container);
@@ -93,7 +95,7 @@ internal sealed class LogEndpoints(ApiContext context)
             : all.Sources.Select(found => found.Source).Where(HasId).Select(source => source.Group)).ToHashSet();
         var log = await ReadingAsync(http, manager, groups.Contains, source => isName || HasId(source), ct);
         if (log.Archived is { IsEmpty: true, HasDroppedLines: false })
-            throw notFound;
+            throw log.Archived.Denial ?? notFound;
         await Response(http, manager, tty: false, log).SendAsync(log.ReadAsync([], ct), ct);
 
         bool HasId(ArchiveSource source) => text.Length >= MinPrefixLength
@@ -102,10 +104,12 @@ internal sealed class LogEndpoints(ApiContext context)
     }
 
     private static Task ServicesAsync(
-        HttpContext http, ManagerContext manager, ImmutableArray<ServiceId> services, LogReading reading, bool tty,
+        HttpContext http, ManagerContext manager, IEnumerable<Service> selected, LogReading reading, bool tty,
         CancellationToken ct)
     {
         var (state, options) = (manager.State, reading.Options);
+        ImmutableArray<ServiceId> services =
+            [.. selected.Where(service => CommandOutput.MayRead(manager, service)).Select(service => service.Id)];
         var log = new ServiceLog(manager, services, reading) { Filter = new(http.Argument("task")) };
         if (reading.Archived.IsEmpty)
         {
@@ -129,9 +133,10 @@ internal sealed class LogEndpoints(ApiContext context)
     {
         var (options, search) = (LogRequestReader.Options(http), LogSearch.Of(http));
         var (view, filter) = (await ViewAsync(manager, groups, ct), new TaskFilter(http.Argument("task")));
-        return new(
-            manager, options, search,
-            new(view, manager, options, search, source => sources(source) && filter.Selects(source)));
+        var archived = new ArchivedLog(
+            view, manager, options, search, source => sources(source) && filter.Selects(source));
+        await archived.HideCommandsAsync(manager, ct);
+        return new(manager, options, search, archived);
     }
 
     private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogReading log)

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Templates;
-using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
@@ -22,13 +20,6 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
 
     public ServiceSpec Source => source.Spec;
 
-    /// <summary>The command's output belongs to the log of the service; null if that is not archived.</summary>
-    public ArchiveSource? ArchivedAs => !ArchivedOutput.IsKept(source.Spec.Labels, source.Spec.Template) ? null : new()
-    {
-        Group = ArchivedOutput.GroupOf(source.Namespace, source.Spec.Name, source.Spec.Labels),
-        ServiceId = source.Key, Container = PodOptions.MainName.Of(source.Spec),
-    };
-
     /// <param name="target">see <see cref="TaskTargets.Find"/></param>
     /// <param name="detached">null for a job that waits for the command of a session</param>
     /// <exception cref="ApiException">there is no such service, or the caller may not copy it</exception>
@@ -39,8 +30,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         manager.Audit?.Name = source.Spec.Name;
         manager.Require(new Permission(Verb.Create, "service"), "the command runs in a temporary service");
         ServicePrivileges.RequireControl(manager, state, source);
-        var suffix = $"-exec-{manager.Ids.Next()[..6]}";
-        var name = source.Spec.Name[..Math.Min(source.Spec.Name.Length, Limits.NameLength - suffix.Length)] + suffix;
+        var name = OneOffNames.JobOf(source.Spec.Name, manager.Ids.Next());
         try
         {
             var plan = OneOffPlan.For(state, source, task, name, self, manager.Time.GetUtcNow());

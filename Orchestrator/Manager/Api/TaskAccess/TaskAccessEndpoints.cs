@@ -86,7 +86,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
             if (dto.WithEntrypoint)
                 request = ExecEntrypoint.AddTo(request, job.Source);
             var task = await job.StartAsync(ct);
-            return (task.NodeId!.Value, request with { TaskId = task.Id, ArchivedAs = job.ArchivedAs });
+            return (task.NodeId!.Value, request with { TaskId = task.Id });
         }
     }
 

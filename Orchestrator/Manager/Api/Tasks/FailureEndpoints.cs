@@ -29,7 +29,9 @@ internal sealed class FailureEndpoints(ApiContext context)
     private async Task LastOutputAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var task = Lookups.Task(manager.State, http.RouteText("id"));
+        var state = manager.State;
+        var task = Lookups.Task(state, http.RouteText("id"));
+        CommandOutput.Require(manager, task.ServiceId, state.SpecOf(task));
         var output = await LastOutput.ReadAsync(manager, task, http.RequestAborted);
         await Respond.JsonAsync(http, output, FailureJson.Wire.LastOutputDto);
     }
