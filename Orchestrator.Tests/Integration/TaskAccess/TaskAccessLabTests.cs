@@ -102,6 +102,10 @@ internal sealed class TaskAccessLabTests(string runtime)
         "new new 65534:65534 65534:65534 65534:65534");
 
     [Test]
+    public Task Control_characters_pass_unchanged() => ScriptAsync(
+        """sn exec $T sh -c 'printf "\033[1m"; printf "\033\r" >&2' >out 2>err; od -An -tx1 out err""", "1b 5b 31 6d 1b 0d");
+
+    [Test]
     public Task Piped_input_and_output_are_complete_and_end() => ScriptAsync(
         """
         head -c 5000000 /dev/urandom >data

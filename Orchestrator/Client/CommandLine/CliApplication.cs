@@ -2,6 +2,7 @@ using System.CommandLine;
 using Orchestrator.Client.CommandLine.Completion;
 using Orchestrator.Client.Commands;
 using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.CommandLine;
 
@@ -26,9 +27,15 @@ public static class CliApplication
     public static async Task<int> RunAsync(
         string[] args, IEnumerable<Command> executableCommands, CliContext context, CancellationToken ct)
     {
+        context = context with
+        {
+            Out = new EscapingWriter(context.Out, context.OutIsTerminal),
+            Error = new EscapingWriter(context.Error, context.ErrorIsTerminal),
+            HostCommands = executableCommands,
+        };
         try
         {
-            return await DispatchAsync(args, context with { HostCommands = executableCommands }, ct);
+            return await DispatchAsync(args, context, ct);
         }
         catch (CliException e)
         {

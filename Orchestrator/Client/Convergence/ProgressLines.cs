@@ -1,3 +1,6 @@
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Rendering;
+
 namespace Orchestrator.Client.Convergence;
 
 /// <param name="Bars">show a progress bar for each slot without an error</param>
@@ -9,7 +12,7 @@ internal sealed record LineStyle(bool Bars, bool Colour, int MaxSlots, int Width
 }
 
 /// <summary>Renders the progress of a rollout, like <c>docker service update</c>. A slot is a replica. Pure.</summary>
-internal static class ProgressLines
+internal static partial class ProgressLines
 {
     private const int BarWidth = 40;
     private const int MaxErrors = 5;
@@ -76,6 +79,11 @@ internal static class ProgressLines
     private static string Colourize(string text, string colour, LineStyle style) =>
         style.Colour ? colour + text + Reset : text;
 
+    /// <summary>Escapes everything but this class's own colour codes.</summary>
+    public static string Escape(string line, LineStyle style) => style.Colour
+        ? string.Concat(OwnCodes().Split(line).Select((part, at) => at % 2 == 0 ? TerminalText.Escape(part) : part))
+        : TerminalText.Escape(line);
+
     /// <summary>Keeps a line from wrapping, which would break the redrawing. Colour codes have no width.</summary>
     public static string Truncate(string line, LineStyle style)
     {
@@ -91,4 +99,7 @@ internal static class ProgressLines
         }
         return line;
     }
+
+    [GeneratedRegex(@"(\e\[(?:32|33|0)m)")]
+    private static partial Regex OwnCodes();
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Convergence;
 
@@ -7,6 +8,7 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
 {
     private static readonly TimeSpan FirstSummaryInterval = TimeSpan.FromSeconds(30);
 
+    private readonly TextWriter _raw = EscapingWriter.Bypass(output);
     private IReadOnlyList<string> _last = [];
     private TimeSpan _nextSummaryAt;
 
@@ -39,12 +41,12 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
 
     public void Show(IReadOnlyList<string> lines)
     {
-        lines = [.. lines.Select(WithHints)];
+        lines = [.. lines.Select(Complete)];
         if (redraw)
             Redraw(lines);
         else
             foreach (var line in lines.Except(_last, StringComparer.Ordinal))
-                output.WriteLine(line);
+                _raw.WriteLine(line);
         _last = lines;
         output.Flush();
     }
@@ -63,10 +65,11 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
             Show(Array.Empty<string>());
     }
 
-    /// <summary>Adds global flags to suggested commands, and truncates: a wrapped line cannot be redrawn.</summary>
-    private string WithHints(string line)
+    /// <summary>Escapes a line, and adds global flags to suggested commands. It then truncates, because a wrapped line
+    /// cannot be redrawn.</summary>
+    private string Complete(string line)
     {
-        var complete = (output as HintWriter)?.Hints.Apply(line) ?? line;
+        var complete = ProgressLines.Escape((output as HintWriter)?.Hints.Apply(line) ?? line, style);
         return complete == line ? line : ProgressLines.Truncate(complete, style);
     }
 
@@ -82,6 +85,6 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
             text.Append("\e[2K").Append(line).Append('\n');
         if (lines.Count < _last.Count)
             text.Append("\e[0J");
-        output.Write(text.ToString());
+        _raw.Write(text.ToString());
     }
 }

@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Convergence;
@@ -74,7 +75,7 @@ internal sealed class ServiceObserver(Invocation cli)
         {
             Rollout = service.Rollout,
             UpdateState = service.UpdateStatus?.State ?? "",
-            UpdateMessage = service.UpdateStatus?.Message ?? "",
+            UpdateMessage = TerminalText.EscapeLine(service.UpdateStatus?.Message ?? ""),
             UpdateCode = service.UpdateStatus?.Code,
             IsCanary = service.UpdateStatus?.Canary > 0,
             FirstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null,

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands;
+using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Logs;
 
@@ -20,7 +21,7 @@ internal sealed class LogPrefixes(Invocation cli, LogSources sources)
         if (line.Container.Length > 0)
             label = $"{label}/{line.Container}";
         _width = Math.Max(_width ?? sources.Known.Max(source => LabelOf(source).Length), label.Length);
-        var text = label.PadRight(_width.Value) + " | ";
+        var text = TerminalText.EscapeLine(label).PadRight(_width.Value) + " | ";
         return cli.Context.OutIsColoured ? ColourOf(line.TaskId + line.Container) + text + Reset : text;
     }
 

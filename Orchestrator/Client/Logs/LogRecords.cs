@@ -23,6 +23,7 @@ internal sealed class LogRecords
         Invocation cli, IAsyncEnumerable<ReceivedLogLine> frames, LogSources sources, CancellationToken ct)
     {
         var flush = cli.IsOn("--follow") || cli.Context.OutIsTerminal;
+        var output = EscapingWriter.Bypass(cli.Out);
         await foreach (var frame in frames.WithCancellation(ct))
         {
             if (frame.Stream == ReceivedStream.Gap)
@@ -32,7 +33,7 @@ internal sealed class LogRecords
                 continue;
             }
             var line = LogLineParser.Parse(frame.Text, withTime: true);
-            cli.Out.WriteLine(_render(ToJson(frame.Stream, line, await sources.GetAsync(line, ct))));
+            output.WriteLine(_render(ToJson(frame.Stream, line, await sources.GetAsync(line, ct))));
             if (flush)
                 await cli.Out.FlushAsync(ct);
         }

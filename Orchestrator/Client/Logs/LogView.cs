@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Logs;
@@ -116,7 +117,8 @@ internal static class LogView
             await other.FlushAsync(ct); // preserves the order of the lines, since both streams may be one file
             if (frame.Stream == ReceivedStream.Gap)
             {
-                await stream.WriteAsync((byte[])[.. "Warning: "u8, .. frame.Text.Span, (byte)'\n'], ct);
+                var warning = TerminalText.Escape(Encoding.UTF8.GetString(frame.Text.Span));
+                await stream.WriteAsync(Encoding.UTF8.GetBytes($"Warning: {warning}\n"), ct);
                 await stream.FlushAsync(ct);
                 continue;
             }

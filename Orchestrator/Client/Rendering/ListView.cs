@@ -51,18 +51,22 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
         var render = FormatOption.Parse(format, _schema);
         var table = new TextTable(render(ToJson(column => column.Header)).Split('\t'));
         foreach (var row in rows)
-            table.Add(render(ToJson(column => column.JsonOf(row))).Split('\t'));
+            table.Add(render(ToJson(column => WithoutTabs(column.JsonOf(row)))).Split('\t'));
         table.WriteListTo(output);
+
+        // A value's tab would start another cell.
+        static JsonNode? WithoutTabs(JsonNode? cell) =>
+            cell is JsonValue value && value.TryGetValue(out string? text) ? TerminalText.EscapeLine(text) : cell;
     }
 
     private void WriteLines(TextWriter output, IReadOnlyList<T> rows, string format)
     {
-        var render = FormatOption.Parse(format, _schema);
+        var print = FormatOption.Printer(output, format, _schema);
         // A misspelt field is an error in an empty list, too.
         if (rows.Count == 0)
-            render(ToJson(_ => ""));
+            FormatOption.Parse(format, _schema)(ToJson(_ => ""));
         foreach (var row in rows)
-            output.WriteLine(render(ToJson(column => column.JsonOf(row))));
+            print(ToJson(column => column.JsonOf(row)));
     }
 
     private JsonObject ToJson(Func<Column<T>, JsonNode?> valueOf)

@@ -13,8 +13,8 @@ public static class ObjectView
             output.WriteLine(format == "json" ? JsonText.Compact(list) : JsonText.Indented(list));
             return;
         }
-        var render = FormatOption.Parse(format, schema);
+        var print = FormatOption.Printer(output, format, schema);
         foreach (var obj in objects)
-            output.WriteLine(render(obj));
+            print(obj);
     }
 }

@@ -10,7 +10,7 @@ public sealed class TextTable(params string[] header)
 
     private readonly List<string[]> _rows = header.Length > 0 ? [header] : [];
 
-    public void Add(params string[] cells) => _rows.Add(cells);
+    public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, TerminalText.EscapeLine));
 
     /// <summary>For a command's only table, which is joined with those of other contexts.</summary>
     public void WriteListTo(TextWriter output)

@@ -9,13 +9,14 @@ public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
     public static TextTemplate Parse(string template) =>
         new(TemplateParser.Parse(template, TemplateSyntax.Format, TemplateFunctions.Check));
 
+    /// <param name="escape">is applied to each printed value, but not to the template's own text</param>
     /// <exception cref="TemplateException">a field that <paramref name="schema"/> does not have</exception>
-    public string Render(JsonNode? value, TemplateSchema schema) =>
-        new TemplateEvaluator<TypedJson>(new JsonData(new(value, schema))).Render(nodes);
+    public string Render(JsonNode? value, TemplateSchema schema, Func<string, string>? escape = null) =>
+        new TemplateEvaluator<TypedJson>(new JsonData(new(value, schema), escape ?? (text => text))).Render(nodes);
 
-    private readonly record struct TypedJson(JsonNode? Node, TemplateSchema Schema);
+    private readonly record struct TypedJson(JsonNode? Node, TemplateSchema Schema, bool IsLiteral = false);
 
-    private sealed class JsonData(TypedJson root) : ITemplateData<TypedJson>
+    private sealed class JsonData(TypedJson root, Func<string, string> escape) : ITemplateData<TypedJson>
     {
         public TypedJson Root => root;
 
@@ -23,7 +24,7 @@ public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
         {
             bool flag => Untyped(flag),
             decimal number => Untyped(number),
-            var text => Untyped((string)text),
+            var text => Untyped((string)text) with { IsLiteral = true },
         };
 
         public TypedJson Field(TypedJson target, FieldNode field) => field.Path.Aggregate(target, (value, name) => new(
@@ -41,7 +42,8 @@ public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
 
         public bool IsTrue(TypedJson value) => TemplateValues.IsTrue(value.Node);
 
-        public string ToText(TypedJson value) => TemplateValues.ToText(value.Node);
+        public string ToText(TypedJson value) =>
+            value.IsLiteral ? TemplateValues.ToText(value.Node) : escape(TemplateValues.ToText(value.Node));
 
         private static TypedJson Untyped(JsonNode? node) => new(node, TemplateSchema.Open);
 

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Backups;
@@ -21,8 +22,6 @@ internal sealed class BackupProgress(Invocation cli, string volume)
     private IReadOnlyList<BackupRunDto> _lastPolled = [];
     private string _lastLine = "";
     private bool _hasFailed;
-
-    private string EraseLine => _redraws ? "\r\e[K" : "";
 
     public async Task<int> FollowAsync(BackupResponseDto started, CancellationToken ct)
     {
@@ -49,7 +48,7 @@ internal sealed class BackupProgress(Invocation cli, string volume)
     {
         _lastPolled = started.Runs;
         _pending.UnionWith(started.Runs.Select(run => run.Id));
-        var poller = new Poller(cli.Context.Clock, PollInterval, line => cli.Error.WriteLine(EraseLine + line))
+        var poller = new Poller(cli.Context.Clock, PollInterval, Note)
         {
             OutageWarnings = () => _lastPolled.SelectMany(OutageWarnings.Of),
         };
@@ -80,7 +79,7 @@ internal sealed class BackupProgress(Invocation cli, string volume)
     private async Task<bool> PollAsync(CancellationToken ct)
     {
         _lastPolled = [.. (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(run => _pending.Contains(run.Id))];
-        cli.Error.Write(EraseLine);
+        EraseLine();
         if (_lastPolled.Count < _pending.Count)
             throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
         foreach (var ended in _lastPolled.Where(HasEnded))
@@ -96,9 +95,17 @@ internal sealed class BackupProgress(Invocation cli, string volume)
         return current is null;
     }
 
+    private void EraseLine() => EscapingWriter.Bypass(cli.Error).Write(_redraws ? "\r\e[K" : "");
+
+    private void Note(string line)
+    {
+        EraseLine();
+        cli.Error.WriteLine(line);
+    }
+
     private void ShowProgress(BackupRunDto run)
     {
-        var line = $"{NameOf(run)}: {StepOf(run)}";
+        var line = TerminalText.EscapeLine($"{NameOf(run)}: {StepOf(run)}");
         if (_redraws)
             cli.Error.Write(Truncate(line + BarOf(run), cli.Context.TerminalSize().Width));
         else if (line != _lastLine)

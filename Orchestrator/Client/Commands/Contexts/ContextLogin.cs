@@ -1,5 +1,5 @@
-using Orchestrator.Client.Commands.TaskAccess;
 using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
 
@@ -102,7 +102,7 @@ internal static class ContextLogin
         cli.Error.WriteLine(start.Url);
         var query = await redirect;
         if (query["code"] is not { } code)
-            throw new CliException(ExitCode.Failed, TaskAccessCommands.Printable(
+            throw new CliException(ExitCode.Failed, TerminalText.EscapeLine(
                 $"identity provider {provider} refused the login: {query["error"]} {query["error_description"]}"));
         return await client.RedeemAsync(provider, new SignInGrantDto
         {

@@ -90,7 +90,7 @@ internal static class EventsCommand
                 if (isGap && (string.IsNullOrEmpty(_format) || _filters is not null))
                     continue; // the daemon reports a gap even if the filters exclude its event
                 if (string.IsNullOrEmpty(_format))
-                    cli.Out.WriteLine(Text(evt));
+                    cli.Out.WriteLine(TerminalText.EscapeLine(Text(evt)));
                 else if (_format == "json")
                     cli.Out.WriteLine(line);
                 else

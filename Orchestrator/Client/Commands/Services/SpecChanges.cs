@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Services;
 
@@ -46,7 +47,7 @@ internal static class SpecChanges
             { After: { } after } => $"{field}: + {Excerpt(after, siblings.Select(other => other.Before))}",
             _ => $"{field}: - {Excerpt(change.Before ?? "", siblings.Select(other => other.After))}",
         };
-    });
+    }).Select(TerminalText.EscapeLine);
 
     /// <summary>Shortens a long value to its start, and its difference from the most similar other one.</summary>
     private static string Excerpt(string value, IEnumerable<string?> others)

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Primitives.Tunnels;
 
@@ -103,5 +104,5 @@ internal static class CopyCommand
     }
 
     private static void Warn(Invocation cli, string line) =>
-        cli.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(line)}");
+        cli.Error.WriteLine($"Warning: {TerminalText.EscapeLine(line.TrimEnd('\n'))}");
 }

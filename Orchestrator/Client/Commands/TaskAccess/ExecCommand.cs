@@ -83,7 +83,7 @@ internal static class ExecCommand
         using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = DetachTimeout };
         var job = await TaskAccessClient.StartDetachedAsync(api, cli.Arguments[0], request, ct);
         if (job.Warning is { } warning)
-            Warn(cli, warning);
+            cli.WarnOnce(warning);
         cli.Out.WriteLine(job.Name);
         await cli.Out.FlushAsync(ct);
         cli.Error.WriteLine($"Read its output: swarmnet service logs --follow {job.Name}");
@@ -119,14 +119,11 @@ internal static class ExecCommand
                 cli.Api, ContainerFlag.AddressOf(cli, cli.Arguments[0]), request, ct);
         Announce(cli, request);
         return await TaskAccessClient.ExecInNewTaskAsync(
-            cli.Api, cli.Arguments[0], request, warning => Warn(cli, warning), ct);
+            cli.Api, cli.Arguments[0], request, cli.WarnOnce, ct);
     }
 
     private static void Announce(Invocation cli, ExecRequestDto request) => cli.Error.WriteLine(
         $"Starting a new task of {cli.Arguments[0]}{(request.WithEntrypoint ? "" : ", without its entrypoint")}");
-
-    private static void Warn(Invocation cli, string warning) =>
-        cli.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}");
 
     private static ExecRequestDto RequestOf(Invocation cli)
     {

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Client.Commands.TaskAccess;
@@ -33,11 +34,7 @@ internal static class TaskAccessCommands
                 TaskFailure.Unavailable => ExitCode.Unreachable,
                 _ => ExitCode.Failed,
             };
-            throw new CliException(code, Printable(e.Message));
+            throw new CliException(code, TerminalText.EscapeLine(e.Message.TrimEnd('\n')));
         }
     };
-
-    /// <summary>Messages can hold file names that the task chose, which must not control the terminal.</summary>
-    public static string Printable(string text) =>
-        SanitizedText.ReplaceControls(text.TrimEnd('\n'), '?');
 }

@@ -34,10 +34,6 @@ internal static class RouteLogsCommand
         ],
     };
 
-    /// <summary>Escapes control and format characters, so that a client cannot control a terminal.</summary>
-    private static string Escape(string text) =>
-        text.Any(IsUnsafe) ? string.Concat(text.Select(c => IsUnsafe(c) ? $"\\u{(int)c:x4}" : $"{c}")) : text;
-
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         foreach (var flag in (string[])["--until", "--summary"])
@@ -65,17 +61,17 @@ internal static class RouteLogsCommand
     {
         var line = document.Read();
         if (line.Warning is { } warning)
-            cli.Error.WriteLine($"Warning: {Escape(warning)}");
+            cli.Error.WriteLine($"Warning: {warning}");
         else if (cli.Text("--format") is { Length: > 0 } format)
             Print(cli, document, format);
         else
-            cli.Out.WriteLine(Escape(Text(line)));
+            cli.Out.WriteLine(TerminalText.EscapeLine(Text(line)));
     }
 
     private static void Print(Invocation cli, AccessSummaryDto summary)
     {
         foreach (var warning in summary.Warnings)
-            cli.Error.WriteLine($"Warning: {Escape(warning)}");
+            cli.Error.WriteLine($"Warning: {warning}");
         if (cli.Text("--format") is { Length: > 0 } format and not "table")
         {
             foreach (var row in summary.Paths)
@@ -86,7 +82,7 @@ internal static class RouteLogsCommand
         foreach (var row in summary.Paths)
             table.Add(
                 row.Service, Numbers.Text(row.Requests), Numbers.Text(row.Errors), Numbers.Text(row.Retries),
-                row.P95Ms?.ToString("0.#'ms'", CultureInfo.InvariantCulture) ?? "--", Escape(row.Path));
+                row.P95Ms?.ToString("0.#'ms'", CultureInfo.InvariantCulture) ?? "--", row.Path);
         table.WriteTo(cli.Out);
     }
 
@@ -100,7 +96,7 @@ internal static class RouteLogsCommand
         var fields = document.Json.AsObject();
         foreach (var (name, value) in fields.ToArray())
             if (value!.AsValue().TryGetValue<string>(out var text))
-                fields[name] = Escape(text);
+                fields[name] = TerminalText.EscapeLine(text);
         SingleView.Write(cli.Out, fields, document.Schema, format);
     }
 
@@ -110,7 +106,4 @@ internal static class RouteLogsCommand
         + $"{line.Task ?? line.Service ?? "-"} {line.Status} {line.DurationMs:0.#}ms {line.Method} "
         + $"{line.Scheme}://{line.Host}{line.Path}{(line.Attempts > 1 ? $" attempts={line.Attempts}" : "")}"
         + $"{(line.Error is null ? "" : $" error: {line.Error}")}");
-
-    private static bool IsUnsafe(char c) => char.GetUnicodeCategory(c) is UnicodeCategory.Control
-        or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Stacks.Builds;
 
@@ -14,6 +15,16 @@ internal sealed class BuildConsole(CliContext context, bool isQuiet)
     {
         lock (_lock)
             _printer.Note(line);
+    }
+
+    /// <summary>Like any log, a builder's output passes unchanged.</summary>
+    public void WriteLog(string line)
+    {
+        lock (_lock)
+        {
+            _printer.Erase();
+            EscapingWriter.Bypass(context.Error).WriteLine(line);
+        }
     }
 
     public void ShowStatus(string line)

@@ -24,7 +24,7 @@ internal sealed partial class BuildLog(BuildConsole console, string prefix)
                 ConfigDigest = match.Groups[1].Value;
             if (_isShown)
             {
-                console.WriteLine(prefix + line);
+                console.WriteLog(prefix + line);
                 return;
             }
             if (line.Length > 0)
@@ -42,7 +42,7 @@ internal sealed partial class BuildLog(BuildConsole console, string prefix)
         {
             _isShown = true;
             while (_held.TryDequeue(out var line))
-                console.WriteLine(prefix + line);
+                console.WriteLog(prefix + line);
         }
     }
 
