@@ -170,7 +170,7 @@ public sealed class InspectSocketTests
         .Redirect(new ContainerSpec { Image = "app", Mounts = [.. sources.Select(source => Bind(source, isReadOnly))] }, task)
         .Mounts.Select(mount => mount.Source);
 
-    private static HttpClient ClientOf(string path) => new(new SocketsHttpHandler
+    internal static HttpClient ClientOf(string path) => new(new SocketsHttpHandler
     {
         ConnectCallback = async (_, ct) =>
         {

@@ -117,7 +117,7 @@ public sealed class StackSourceTests
         var padding = new string('x', 100);
         var file = Compose($"web: {setting}").Replace("LONG", padding);
         await Rig.OkAsync(Deploy, file.Replace("VALUE", "first"));
-        var lines = (await Rig.RunAsync(Diff, file.Replace("VALUE", "later"))).Out.Split('\n')
+        var lines = (await Rig.RunAsync($"{Diff} --show-values", file.Replace("VALUE", "later"))).Out.Split('\n')
             .Where(line => line.Contains("Args") || line.Contains("Mounts")).ToList();
         Assert.That(lines, Is.Not.Empty.And.All.Match("first|later").And.Some.Contain("first").And.Some.Contain("later"));
         Assert.That(string.Concat(lines), Does.Not.Contain(padding));

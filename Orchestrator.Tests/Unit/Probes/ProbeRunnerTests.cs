@@ -25,6 +25,16 @@ internal sealed class ProbeRunnerTests
     }
 
     [Test]
+    public async Task A_failure_omits_the_query_that_was_sent()
+    {
+        using var listener = Listen(out var port);
+        var responding = RespondAsync(listener, "403 Forbidden");
+        Assert.That(await AskAsync(ProbeKind.Http, $"http://localhost:{port}/healthz?token=hunter2"),
+            Is.EqualTo($"GET http://localhost:{port}/healthz: 403 Forbidden"));
+        Assert.That(await responding, Does.StartWith("GET /healthz?token=hunter2 "));
+    }
+
+    [Test]
     public async Task An_unresponsive_listener_passes_the_tcp_probe_and_fails_the_http_probe()
     {
         using var listener = Listen(out var port);

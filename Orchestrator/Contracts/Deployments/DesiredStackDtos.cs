@@ -56,7 +56,7 @@ public sealed record DesiredStackDto
     /// <summary>Also report where the tasks of new services would run.</summary>
     public bool Placement { get; set; }
 
-    /// <summary>Report changed variables with their values. This needs the permission to update services.</summary>
+    /// <summary>Report the values of changed variables and commands. Needs the permission to update services.</summary>
     public bool ShowValues { get; set; }
 
     /// <summary>The Raft index (<see cref="FeaturesDto.Index"/>) from before the client read the stack, if it has. The

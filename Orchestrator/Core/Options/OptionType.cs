@@ -31,6 +31,9 @@ public abstract record OptionType(string Name)
     /// <summary>Only line breaks separate the items.</summary>
     public bool AllowsCommas { get; init; }
 
+    /// <summary>The value is a command or a request, which may contain a password.</summary>
+    public bool IsConfidential { get; init; }
+
     public ImmutableArray<string> Choices { get; init; } = [];
 
     /// <summary>Converts the argument of a flag to a label value. An empty result removes the label.</summary>

@@ -57,6 +57,7 @@ public static class PodOptions
             : new(text.Trim()))
     {
         Empty = "",
+        IsConfidential = true,
     };
 
     /// <summary>A shell command may also start with <c>[</c>, but then a space follows and it is not JSON.</summary>

@@ -7,16 +7,17 @@ public static class ProbeSyntax
     private const int MaxHeaders = 64;
     private const int MaxServiceName = 1024;
 
-    public static OptionType<string?> Command { get; } = Target("command", CommandOf, "a shell command");
+    public static OptionType<string?> Command { get; } =
+        Target("command", CommandOf, "a shell command", isConfidential: true);
 
     public static OptionType<string?> Http { get; } = Target("address", text => AddressOf(text.Trim()),
-        "a port and path of the task, such as :8080/healthz or https://localhost:8443/healthz");
+        "a port and path of the task, such as :8080/healthz or https://localhost:8443/healthz", isConfidential: true);
 
     public static OptionType<string?> Tcp { get; } =
         Target("port", text => PortOf(text.Trim().TrimStart(':')), "a port such as 5432");
 
     public static OptionType<string?> Exec { get; } = Target("json", text => ArgumentsOf(text).IsEmpty ? null : text,
-        "a JSON array such as [\"pg_isready\", \"-q\"]");
+        "a JSON array such as [\"pg_isready\", \"-q\"]", isConfidential: true);
 
     public static OptionType<string?> Grpc { get; } = Target("port", text => GrpcOf(text.Trim().TrimStart(':')),
         "a port and optional service, such as 9090 or 9090/orders");
@@ -24,6 +25,7 @@ public static class ProbeSyntax
     public static OptionType<ImmutableArray<string>> Headers { get; } = new("header", ParseHeaders)
     {
         Empty = [],
+        IsConfidential = true,
         Normalize = text => text.Length == 0 || text.TrimStart().StartsWith('[')
             ? text
             : $"[\"{JsonEncodedText.Encode(text)}\"]",
@@ -37,8 +39,12 @@ public static class ProbeSyntax
         return arguments.Any(argument => argument.Contains('\0', StringComparison.Ordinal)) ? [] : arguments;
     }
 
-    private static OptionType<string?> Target(string name, Func<string, string?> parse, string expected) =>
-        new(name, text => parse(text) is { } target ? new(target) : new(null, expected));
+    private static OptionType<string?> Target(
+        string name, Func<string, string?> parse, string expected, bool isConfidential = false) =>
+        new(name, text => parse(text) is { } target ? new(target) : new(null, expected))
+        {
+            IsConfidential = isConfidential,
+        };
 
     private static string? CommandOf(string text) =>
         text.Trim().Length > 0 && !text.Contains('\0', StringComparison.Ordinal) ? text : null;

@@ -23,6 +23,9 @@ public abstract class ServiceOption(string label)
     /// <summary>The option is part of the task template. Changing this after a release would replace tasks.</summary>
     public bool ReplacesTasks { get; init; }
 
+    /// <summary>The value may contain a password, so it is hidden like that of a variable.</summary>
+    public bool IsConfidential => Type.IsConfidential;
+
     public bool JobsOnly { get; init; }
 
     /// <summary>The container label of the same name is read if the service label is absent.</summary>
@@ -76,7 +79,7 @@ public sealed class ServiceOption<T>(string label, OptionType<T> type, string? d
     public override bool IsActive(string text) => ActiveWhen?.Invoke(Parse(text)) ?? true;
 
     public override string? Validate(string? text) => text is not null && type.Parse(text).Expected is { } expected
-        ? $"label {Label}: invalid value '{text}': expected {expected}"
+        ? $"label {Label}: invalid value{(IsConfidential ? "" : $" '{text}'")}: expected {expected}"
         : null;
 
     private T Parse(string? text)

@@ -7,7 +7,7 @@ internal static class ExtensionRoutes
     public static RouteParameter SkipAdmission => new("skipAdmission", "Do not call the admission plugins.", "boolean");
 
     public static RouteParameter ShowValues =>
-        new("showValues", "Include the values of changed variables. Also needs `update service`.", "boolean");
+        new("showValues", "Include changed variables and commands. Also needs `update service`.", "boolean");
 
     public static RouteRow[] Rows =>
     [

@@ -11,7 +11,7 @@ internal static class SpecChanges
     private const int MaxValueLength = 60, Context = 20;
 
     public static Option ShowValuesFlag =>
-        Flag.Switch(ShowValues, "Show the values of changed variables; needs the permission to update services");
+        Flag.Switch(ShowValues, "Show changed variables and commands; needs the permission to update services");
 
     /// <summary>For a command that prints changes only as a dry run.</summary>
     public static void RequireDryRunForValues(Invocation cli)

@@ -9,7 +9,7 @@ public sealed record StackSource
     /// <summary>Null if it is too long.</summary>
     [Key(1)] public string? Text { get; init; }
 
-    /// <summary>The text without the values of variables.</summary>
+    /// <summary>The text without the values of variables. Managers hide its commands when it is read.</summary>
     [Key(2)] public string? Redacted { get; init; }
 
     /// <summary>The services to which the deployment was limited; empty for the whole stack.</summary>

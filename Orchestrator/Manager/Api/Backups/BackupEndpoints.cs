@@ -6,6 +6,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Backups;
@@ -67,14 +68,16 @@ internal sealed class BackupEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var policies = BackupMapper.PoliciesIn(manager.State, manager.Time.GetUtcNow());
+        var policies = BackupMapper.PoliciesIn(manager.State, manager.Time.GetUtcNow())
+            .Select(policy => VariableValues.ShownTo(manager.Caller, policy));
         return Respond.JsonAsync(http, [.. policies], VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
     }
 
     private static Task InspectAsync(HttpContext http, ManagerContext manager, string name)
     {
         var subject = new BackupSubject(manager.State, manager.Namespace, name);
-        var policy = BackupMapper.ToDto(subject.Policy, subject.Catalog, manager.Time.GetUtcNow());
+        var policy = VariableValues.ShownTo(
+            manager.Caller, BackupMapper.ToDto(subject.Policy, subject.Catalog, manager.Time.GetUtcNow()));
         if (subject.LastCheck is { } check)
             policy.LastCheck = new() { Time = check.At, Error = Wire.OrNull(check.Error) };
         return Respond.JsonAsync(http, policy, VolumeBackupJson.Wire.BackupPolicyDto);

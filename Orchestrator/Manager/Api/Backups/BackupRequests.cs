@@ -4,6 +4,7 @@ using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Backups;
 
@@ -114,6 +115,7 @@ internal static partial class BackupRequests
         if (command is ["", ..] || command.Any(argument => argument is null))
             throw ApiException.Bad("the command has no program, or an argument is null");
         TextChecks.NoNul("the command", command);
+        CommandValues.RejectHidden("the command", command);
         return command.Sum(argument => argument.Length + 1) <= MaxCommandLength
             ? command
             : throw ApiException.Bad($"the command is longer than {MaxCommandLength} characters");

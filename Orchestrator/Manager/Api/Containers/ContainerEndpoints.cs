@@ -30,8 +30,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Get, "/stats", Verb.Read, "container-usage", ForwardAsync);
         Map(Post, "/wait", Verb.Read, "container-usage", ForwardAsync);
         Map(Get, "/logs", Verb.Read, "container-log", LogsAsync);
-        // With the right arguments, ps prints the environment.
-        Map(Get, "/top", Verb.Read, "container-process", ForwardAsync);
+        Map(Get, "/top", Verb.Read, "container-process", ListProcessesAsync);
         foreach (var action in new[] { "/archive", "/export", "/changes" })
             Map(Get, action, Verb.Read, "container-file", ForwardAsync);
         Map("HEAD", "/archive", Verb.Read, "container-file", ForwardAsync);
@@ -98,6 +97,21 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await JsonTree.RespondAsync(http, found);
     }
 
+    private static async Task ListProcessesAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        if (!EngineCommands.AreHidden(http))
+        {
+            await ForwardAsync(http, container, target);
+            return;
+        }
+        if (http.Argument("ps_args") is not ("" or "-ef"))
+            throw ApiException.Forbidden("options of ps can show variables and commands, so they need the permission "
+                + "\"update service\" in all namespaces: omit them");
+        var processes = await container.Engine.GetAsync(target, http.RequestAborted, http.Version());
+        EngineCommands.HideInProcesses(processes);
+        await JsonTree.RespondAsync(http, processes);
+    }
+
     private static async Task CreateExecAsync(HttpContext http, LocatedContainer container, string target)
     {
         var created = await container.Engine.CallAsync(
@@ -157,6 +171,8 @@ internal sealed class ContainerEndpoints(ApiContext context)
         var exec = await engine.GetAsync(http.Target(), http.RequestAborted, http.Version());
         if (exec.Field("ProcessConfig").Field("arguments") is JsonArray { Count: > 0 })
             SecretRedaction.RedactExec(exec, await FindInspectedAsync(http, engine, exec.Text("ContainerID")));
+        if (EngineCommands.AreHidden(http))
+            EngineCommands.HideInExec(exec);
         await JsonTree.RespondAsync(http, exec);
     }
 

@@ -15,12 +15,14 @@ internal static class ContainerList
     {
         var filters = ListFilters.Unchecked(http);
         var own = new ContainerFilter(filters);
-        IEnumerable<JsonNode> containers = [];
+        List<JsonNode> containers = [];
         if (view.IsCluster)
-            containers = await ReadClusterAsync(http, view, view.Manager.Store.Current, filters, own);
+            containers.AddRange(await ReadClusterAsync(http, view, view.Manager.Store.Current, filters, own));
         else if (view.Engines is [var local])
-            containers = await ReadAsync(
-                http, view, local, own.Keys.Length == 0 ? http.Target() : TargetOf(http, filters, own));
+            containers.AddRange(await ReadAsync(
+                http, view, local, own.Keys.Length == 0 ? http.Target() : TargetOf(http, filters, own)));
+        if (EngineCommands.AreHidden(http))
+            containers.ForEach(EngineCommands.HideInListed);
         await JsonTree.RespondAsync(http, containers.Where(own.Matches).Take(LimitOf(http) ?? int.MaxValue).ToJson());
     }
 

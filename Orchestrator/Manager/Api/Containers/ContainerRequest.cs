@@ -148,6 +148,7 @@ internal sealed class ContainerRequest
                 .Contains("on-node-failure", StringComparison.Ordinal))
             throw ApiException.Bad("standalone containers are not rescheduled: use 'docker service create' instead");
         VariableValues.RejectHidden("Env", container.Env, stored: []);
+        EngineCommands.RejectHidden(Body);
         if (OptionRules.Validate(Spec) is { } problem)
             throw ApiException.Bad(problem);
         SpecValidator.ValidateExpressions(Spec, stored: []);

@@ -97,6 +97,8 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
                 {
                     subscription.LastEventNanoseconds = message.Number("timeNano");
                     await DecorateAsync(scope, engine, message, ct);
+                    if (EngineCommands.AreHidden(http))
+                        EngineCommands.HideInEvent(message);
                     await send(message);
                 }
         }

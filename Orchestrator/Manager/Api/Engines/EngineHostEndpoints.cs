@@ -32,8 +32,14 @@ internal sealed class EngineHostEndpoints(ApiContext context)
     private async Task DiskUsageAsync(HttpContext http)
     {
         var usage = await context.Engines.For(http).Local.CallForClientAsync(http, HttpMethod.Get, http.Target());
-        foreach (var container in usage.Field("Containers").Items())
+        // API 1.52 has moved the list.
+        var lists = new[] { usage.Field("Containers"), usage.Field("ContainerUsage").Field("Items") };
+        foreach (var container in lists.SelectMany(list => list.Items()))
+        {
             SecretRedaction.RedactListed(container);
+            if (EngineCommands.AreHidden(http))
+                EngineCommands.HideInListed(container);
+        }
         await JsonTree.RespondAsync(http, usage);
     }
 }

@@ -42,15 +42,12 @@ internal static class SecretRedaction
             Replace(exec.Field("ProcessConfig").Field("arguments"), (_, _) => Hidden);
     }
 
-    /// <summary>The action of an exec's event ends with its command line. The attributes include the labels.</summary>
+    /// <summary>The attributes of an event include the container's labels.</summary>
     public static void RedactEvent(JsonNode engineEvent)
     {
-        if (engineEvent.Field("Actor").Field("Attributes").Text(HiddenValues.Label) is not { Length: > 0 } label
-            || !HiddenValues.Parse(label).InProbes)
-            return;
-        foreach (var name in (ReadOnlySpan<string>)["Action", "status"])
-            if (engineEvent.Text(name).Split(": ", 2) is [("exec_create" or "exec_start") and var action, _])
-                engineEvent.AsObject().Set(name, $"{action}: {Hidden}");
+        if (engineEvent.Field("Actor").Field("Attributes").Text(HiddenValues.Label) is { Length: > 0 } label
+            && HiddenValues.Parse(label).InProbes)
+            EngineCommands.HideExecAction(engineEvent);
     }
 
     private static string LabelOf(JsonNode? container) =>

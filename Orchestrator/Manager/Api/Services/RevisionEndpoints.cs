@@ -48,8 +48,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var showsValues = VariableValues.AreRequested(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         if (!VariableValues.AreVisible(manager.Caller, manager.Namespace))
-            VariableValues.Restore(
-                body.TaskTemplate, Lookups.Service(manager.State, http.RouteText("id")).Spec.Template);
+            VariableValues.Restore(body, Lookups.Service(manager.State, http.RouteText("id")).Spec);
         var (spec, after, old, next) = new ServiceOperations(manager)
             .Compare(http.RouteText("id"), body, http.Flag("deploy"));
         await KeptImageFiles.RequireNoneAsync(manager, old, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);

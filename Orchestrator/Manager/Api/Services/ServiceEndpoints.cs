@@ -51,7 +51,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         return Candidates(state, filters).Where(service =>
             filters.AnyPrefix("id", service.Id.Value)
             && filters.AnyPrefix("name", service.Spec.Name)
-            && filters.Labels("label", service.Spec.Labels)
+            && filters.Labels("label", VariableValues.LabelsShownTo(Caller.Of(http), service.Spec))
             && filters.Any("mode", mode => mode == ModeName(service.Spec.Mode.Kind))
             && filters.Any("runtime", runtime => runtime == "container"));
     }

@@ -13,15 +13,13 @@ internal static class SpecDifferences
     private const string Variables = "TaskTemplate.ContainerSpec.Env";
     private const string Mounts = "TaskTemplate.ContainerSpec.Mounts";
     private const string LogOptions = "TaskTemplate.LogDriver.Options.";
+    private const string HealthTest = "TaskTemplate.ContainerSpec.Healthcheck.Test";
 
     /// <summary>Lists that are compared as a whole, not item by item.</summary>
     private static readonly string[] Commands =
-    [
-        "TaskTemplate.ContainerSpec.Args", "TaskTemplate.ContainerSpec.Command",
-        "TaskTemplate.ContainerSpec.Healthcheck.Test",
-    ];
+        ["TaskTemplate.ContainerSpec.Args", "TaskTemplate.ContainerSpec.Command", HealthTest];
 
-    /// <param name="showsValues">otherwise a changed variable is only named</param>
+    /// <param name="showsValues">otherwise a changed variable or command is only named</param>
     public static IReadOnlyList<SpecChangeDto> Between(
         StateSnapshot state, ServiceSpec before, ServiceSpec after, bool showsValues = false)
     {
@@ -63,10 +61,14 @@ internal static class SpecDifferences
         else
             changes.Add(new SpecChangeDto { Field = field, Before = Shown(before), After = Shown(after) });
 
-        string? Shown(JsonNode? node) =>
-            !showsValues && field.StartsWith(LogOptions, StringComparison.Ordinal) && Text(node) is { } value
-                ? DriverOptions.Hide(field[LogOptions.Length..], value)
-                : Text(node);
+        string? Shown(JsonNode? node) => !showsValues && Text(node) is { } value ? Hide(field, value) : Text(node);
+    }
+
+    private static string Hide(string field, string value)
+    {
+        if (field.StartsWith(LogOptions, StringComparison.Ordinal))
+            return DriverOptions.Hide(field[LogOptions.Length..], value);
+        return field.Split("Labels.", 2) is [_, var label] ? CommandValues.Hide(label, value) : value;
     }
 
     private static void CompareLists(
@@ -75,16 +77,19 @@ internal static class SpecDifferences
         string[] removed = [.. before.Except(after)];
         string[] added = [.. after.Except(before)];
         if (Commands.Contains(field) || (removed.Length == 0 && added.Length == 0))
-            changes.Add(new SpecChangeDto
-            {
-                Field = field, Before = string.Join(' ', before.Select(Shown)),
-                After = string.Join(' ', after.Select(Shown)),
-            });
+            changes.Add(new SpecChangeDto { Field = field, Before = Joined(before), After = Joined(after) });
         else
         {
             changes.AddRange(removed.Select(item => new SpecChangeDto { Field = field, Before = Shown(item) }));
             changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = Shown(item) }));
         }
+
+        string Joined(string[] items) => string.Join(' ', (field, showsValues) switch
+        {
+            (HealthTest, false) => CommandValues.HideTest([.. items]),
+            (_, false) when Commands.Contains(field) => CommandValues.Hide([.. items]),
+            _ => items.Select(Shown),
+        });
 
         string Shown(string item) => (field, showsValues) switch
         {

@@ -44,7 +44,8 @@ internal sealed class StackEndpoints(ApiContext context)
         var dto = new StackSourceDto
         {
             Files = source.Files, Only = Wire.OrNull(source.Only), IsOutdated = source.IsOutdated,
-            Text = VariableValues.AreRequested(http) ? source.Text : source.Redacted,
+            Text = VariableValues.AreRequested(http) ? source.Text
+                : source.Redacted is { } redacted ? SourceCommands.Hide(redacted) : null,
         };
         return Respond.JsonAsync(http, dto, StackHistoryJson.Wire.StackSourceDto);
     }

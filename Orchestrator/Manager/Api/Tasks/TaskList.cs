@@ -1,6 +1,8 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Tasks;
 
@@ -23,7 +25,7 @@ internal static class TaskList
             && (awaitsDeletion is null || AwaitsDeletion(task) == awaitsDeletion)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
-            && SpecMatches(state, task, filters));
+            && SpecMatches(state, task, filters, Caller.Of(http)));
 
         // The update strategy OnDelete keeps a pod of an older template until a user deletes it.
         bool AwaitsDeletion(ServiceTask task) =>
@@ -31,12 +33,13 @@ internal static class TaskList
     }
 
     /// <summary>For a removed service, matches the name and labels of the task's revision.</summary>
-    private static bool SpecMatches(StateSnapshot state, ServiceTask task, ListFilters filters)
+    private static bool SpecMatches(StateSnapshot state, ServiceTask task, ListFilters filters, Caller caller)
     {
         if (filters["name"].Count == 0 && filters["label"].Count == 0)
             return true;
         var spec = state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task);
-        return filters.AnyPrefix("name", TaskMapper.NameOf(spec, task)) && filters.Labels("label", spec.Labels);
+        return filters.AnyPrefix("name", TaskMapper.NameOf(spec, task))
+            && filters.Labels("label", VariableValues.LabelsShownTo(caller, spec));
     }
 
     private static IEnumerable<ServiceTask> Candidates(

@@ -11,8 +11,13 @@ internal static partial class FieldChanges
     public static List<SpecChangeDto> Between(ServiceNameSpecDto before, ServiceNameSpecDto after) =>
         Between(Fields(before), Fields(after));
 
-    public static List<SpecChangeDto> Between(BackupPolicyDto before, BackupPolicyDto after) =>
-        Between(Fields(before), Fields(after));
+    public static List<SpecChangeDto> Between(BackupPolicyDto before, BackupPolicyDto after, bool showsValues) =>
+        Between(Fields(before), Fields(after)).ConvertAll(change =>
+            showsValues || change.Field is not ("command" or "restore-command") ? change : change with
+            {
+                Before = change.Before is null ? null : HiddenValues.Placeholder,
+                After = change.After is null ? null : HiddenValues.Placeholder,
+            });
 
     private static List<SpecChangeDto> Between(
         (string Name, string? Text)[] before, (string Name, string? Text)[] after) =>

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
@@ -37,7 +38,7 @@ internal static class RenamedData
     private static ILookup<(string Source, string Target), ServiceSpecDto> OrphansByMount(StackChanges changes) =>
         changes.Deployed.ExceptBy(changes.AllServices.Select(change => change.Name), service => service.Spec.Name)
             .Where(orphan => !changes.Removes(StackChangeDto.Service, orphan.Spec.Name))
-            .Select(changes.SpecOf).Where(IsLongRunning)
+            .Select(orphan => ServiceSpecMapper.ToDto(changes.State.ScaledSpecOf(orphan))).Where(IsLongRunning)
             .SelectMany(DataMountsOf, (spec, mount) => (spec, mount)).ToLookup(pair => pair.mount, pair => pair.spec);
 
     private static IEnumerable<string> AbandonedVolumeWarnings(ServiceChange change) =>

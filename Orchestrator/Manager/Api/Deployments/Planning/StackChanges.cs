@@ -41,8 +41,12 @@ internal sealed class StackChanges
             .. Desired.Secrets.Select(file => FileChange.Of(this, FileKind.Secret, file)),
             .. Desired.Configs.Select(file => FileChange.Of(this, FileKind.Config, file)),
         ];
+        var showsValues = document.ShowValues && VariableValues.AreVisible(Manager.Caller, Manager.Namespace);
         Backups =
-            [.. Desired.BackupPolicies.Select(policy => new BackupPolicyChange(policy, PolicyOf(policy.Spec.Volume)))];
+        [
+            .. Desired.BackupPolicies.Select(
+                policy => new BackupPolicyChange(policy, PolicyOf(policy.Spec.Volume), showsValues)),
+        ];
         Undeclared = document.Only is null ? [.. FindUndeclared()] : [];
         Removals = [.. Desired.Removals.Where(CanRemove).Union(document.Prune ? Undeclared : [])];
     }
@@ -132,7 +136,7 @@ internal sealed class StackChanges
 
     public BackupPolicyDto? PolicyOf(string volume) => StoredPolicies.Find(policy => policy.Volume == volume);
 
-    /// <summary>The spec with the values of variables only if the caller may see them.</summary>
+    /// <summary>The spec with variables and commands only if the caller may see them.</summary>
     public ServiceSpecDto SpecOf(Service service) =>
         ServiceSpecMapper.ToDto(VariableValues.ShownTo(Manager.Caller, State.ScaledSpecOf(service)));
 

@@ -20,6 +20,7 @@ internal static class ContainerValidator
         TextChecks.NoNul("ContainerSpec.Args", spec.Args);
         Environment(spec.Env);
         VariableValues.RejectHidden("ContainerSpec.Env", spec.Env, before?.Env ?? []);
+        CommandValues.RejectHidden(spec, before);
         Process(spec);
         Host(spec);
         foreach (var name in spec.CapabilityAdd.AddRange(spec.CapabilityDrop))

@@ -51,6 +51,7 @@ internal static class PodValidator
         ContainerValidator.Check(podContainer.Container, before?.Container);
         ResourceValidator.Check(podContainer.Resources);
         TextChecks.Labels("Options", podContainer.Options);
+        CommandValues.RejectHidden(podContainer.Options, before?.Options);
         if (podContainer.Options.Keys.FirstOrDefault(label => !PerContainerOptions.Contains(label)) is { } other)
             throw ApiException.Bad(ServiceOptions.Find(other) is null
                 ? $"Options: unknown option {other}: expected one of {PerContainerOptions.List}"

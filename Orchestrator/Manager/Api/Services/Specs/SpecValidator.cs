@@ -18,6 +18,7 @@ internal static class SpecValidator
         TaskCount("Mode.Replicated.Replicas", spec.Mode.Replicas);
         TaskCount("Mode.ReplicatedJob.TotalCompletions", spec.Mode.TotalCompletions);
         TextChecks.Labels("Labels", spec.Labels, before?.Labels);
+        CommandValues.RejectHidden(spec.Labels, before?.Labels);
         Policy("UpdateConfig", spec.Update);
         Policy("RollbackConfig", spec.Rollback);
         if (spec.Rollback?.FailureAction == FailureAction.Rollback)
