@@ -1,10 +1,14 @@
+using Orchestrator.Control;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.StoredData;
+using Orchestrator.Core.Upgrades;
 using Orchestrator.Executable.Recovery;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Rules;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -83,10 +87,112 @@ public sealed class PlainOverlayTests
     [TestCase("wg wg plain,left", null)]
     [TestCase("wg,allow allow old", null)]
     [TestCase("loopback loopback", null)]
-    public void Plain_traffic_is_a_problem_unless_the_nodes_allow_it(string nodes, string? lacking)
+    public void The_plain_traffic_of_an_upgraded_cluster_is_a_problem_unless_the_nodes_allow_it(string nodes, string? lacking)
     {
         Start(nodes);
+        Upgrade();
         Assert.That(Problem(), lacking is null ? Is.Null : Does.EndWith($"not encrypted: WireGuard is missing on {lacking}"));
+    }
+
+    [TestCase("wg wg plain", "h3", "h3", "h1, h2, h3")]
+    [TestCase("wg allow", "h2", "h2", "h1")]
+    [TestCase("wg,allow plain", "h2", "h2", "h2")]
+    [TestCase("plain plain", "h1, h2", "h1, h2", "h1, h2")]
+    [TestCase("allow allow wg", "h3", "h1, h2", "h3")]
+    public void A_problem_names_the_nodes_that_are_cut_off(string nodes, string cutOff, string lacking, string objectors)
+    {
+        Start(nodes);
+        var problem = EncryptionProblems.Of(plane.State).Single();
+        Assert.That(problem.IsCritical);
+        Assert.That(problem.Finding.Summary,
+            Is.EqualTo($"overlay traffic between {cutOff} and other nodes is stopped: WireGuard is missing on {lacking}"));
+        Assert.That($"{problem.Finding}", Does.Contain("wireguard-tools").And.Contain($"restart swarmnet on {objectors}."));
+    }
+
+    [TestCase("wg wg")]
+    [TestCase("wg,allow allow old")]
+    [TestCase("plain")]
+    [TestCase("plain none")]
+    [TestCase("plain wg,down")]
+    [TestCase("wg wg plain,left")]
+    [TestCase("loopback loopback")]
+    public void No_node_is_cut_off(string nodes)
+    {
+        Start(nodes);
+        Assert.That(PlainOverlay.CutOffNodes(plane.State), Is.Empty);
+        Assert.That(Problem(), Is.Null);
+    }
+
+    [Test]
+    public void Tasks_with_networks_avoid_a_node_for_as_long_as_it_is_cut_off()
+    {
+        Start("wg allow");
+        plane.AddNetwork("app");
+        var (web, worker) = (plane.AddNetworkedService("web", networks: "app"), plane.AddService("worker", 2));
+        plane.Scale(web, 2);
+        plane.Converge();
+        Assert.That(NodesOf(web), Is.EqualTo(new[] { "h1", "h1" }));
+        Assert.That(NodesOf(worker), Does.Contain("h2"));
+
+        plane.ChangeNode("h1", node => With(node, "wg,allow")); // the record of h2 stays the same
+        plane.Scale(web, 3);
+        plane.Converge();
+        Assert.That(NodesOf(web), Does.Contain("h2"));
+
+        string[] NodesOf(ServiceId service) => [.. plane.Running(service).Select(task => task.NodeId!.Value.Value)];
+    }
+
+    [Test]
+    public void A_task_without_a_reachable_node_says_why()
+    {
+        Start("plain plain");
+        plane.AddNetwork("app");
+        var web = plane.AddNetworkedService("web", networks: "app");
+        plane.Scale(web, 1);
+        plane.Settle();
+        Assert.That(plane.Wanted(web).Single().Status.Error, Does.Contain("overlay traffic stopped for lack of WireGuard on 2 nodes"));
+    }
+
+    [TestCase("wg plain", OlderState.OfVersion06, false)]
+    [TestCase("wg plain", UpgradeGate.OldestWritableFormat, false)]
+    [TestCase("wg wg", UpgradeGate.OldestWritableFormat, true)]
+    public void An_upgrade_enforces_the_setting_unless_the_cluster_is_plain(string nodes, int format, bool isEnforced)
+    {
+        Start(nodes);
+        var before = RouteTable.Of(BeforeUpgrade(format));
+        Assert.That(SettingsIn(before), Is.All.Null, "while a manager is older");
+        var migration = FormatMigration.To(Transaction.CurrentFormat, before.State, new NetworkId("n"), plane.Now);
+        var after = before.After(StateStore.After(before.State, migration, out _)!);
+        Assert.That(SettingsIn(after), Is.EqualTo(Enumerable.Repeat<bool?>(isEnforced ? false : null, 2)));
+        Assert.That(PlainOverlay.CutOffNodes(after.State), Is.Empty);
+    }
+
+    [TestCase("wg", "wg", true)]
+    [TestCase("wg,allow", "allow", true)]
+    [TestCase("wg", "allow", false)]
+    [TestCase("wg", "none", false, Description = "the networks of h2 fail for a while")]
+    [TestCase("wg", "plain,down", false)]
+    public void The_exemption_of_an_upgraded_cluster_ends_when_no_node_needs_it(string first, string second, bool ends)
+    {
+        Start("wg plain");
+        Upgrade();
+        plane.ChangeNode("h1", node => With(node, first));
+        plane.ChangeNode("h2", node => With(node, second));
+        var before = RouteTable.Of(plane.State);
+        foreach (var part in new NetworkController().Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "").Parts)
+            plane.Propose(part);
+        Assert.That(SettingsIn(before.After(plane.State)), ends ? Has.None.Null : Is.All.Null);
+
+        plane.ChangeNode("h2", node => With(node, "plain"));
+        Assert.That(PlainOverlay.CutOffNodes(plane.State), ends ? Has.Length.EqualTo(1) : Is.Empty);
+    }
+
+    [Test]
+    public void A_restore_does_not_exempt_a_node_that_was_cut_off()
+    {
+        Start("wg plain");
+        plane.Apply([.. BackupScheduler.AfterClusterRestore(plane.State, plane.Now, "restored")]);
+        Assert.That(PlainOverlay.CutOffNodes(plane.State), Has.Length.EqualTo(1));
     }
 
     [TestCase("allow allow", true)]
@@ -111,14 +217,16 @@ public sealed class PlainOverlayTests
         plane.AddCluster();
         plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         foreach (var (index, traits) in nodes.Split(' ').Index())
-            plane.AddNode($"h{index + 1}", node => With(node, traits));
+            plane.AddNode($"h{index + 1}", node => With(node with { Number = index + 1 }, traits));
     }
+
+    private static bool?[] SettingsIn(RouteTable table) => [.. table.Routes.Nodes.Values.Select(node => node.AllowsPlainOverlay)];
 
     private string? Problem() => EncryptionProblems.Of(plane.State).SingleOrDefault()?.Finding.Summary;
 
-    private StateSnapshot BeforeUpgrade() => StateStore.After(StateSnapshot.Empty, new Transaction
+    private StateSnapshot BeforeUpgrade(int format = OlderState.OfVersion06) => StateStore.After(StateSnapshot.Empty, new Transaction
     {
-        Format = OlderState.OfVersion06,
+        Format = format,
         Changes = [Change.Create(plane.State.Cluster! with { Meta = new() }), .. plane.State.Nodes.Values.Select(node => Change.Create(node with { Meta = new() }))],
     }, out _)!;
 

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Networks;
 
-/// <summary>Grows networks before they run out of addresses.</summary>
+/// <summary>Grows networks before they run out of addresses, and ends a cluster's exemption from encryption.</summary>
 public sealed class NetworkController : IController
 {
     /// <summary>A count scans a network's addresses, so a burst of changes is checked only this often.</summary>
@@ -17,7 +17,7 @@ public sealed class NetworkController : IController
     public string Name => "networks";
 
     public TableSet Watches { get; } =
-        new(Table.Networks, Table.Nodes, Table.Services, Table.Tasks, Table.Containers);
+        new(Table.Networks, Table.Nodes, Table.Services, Table.Tasks, Table.Containers, Table.Clusters);
 
     /// <summary>One key for all networks: they take their subnets from the same pools.</summary>
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
@@ -25,6 +25,7 @@ public sealed class NetworkController : IController
         var after = change.Snapshot;
         return ReferenceEquals(after.IndexEntries, before.IndexEntries)
             && ReferenceEquals(after.Networks, before.Networks) && ReferenceEquals(after.Nodes, before.Nodes)
+            && after.Cluster?.HadPlainOverlay == before.Cluster?.HadPlainOverlay
             ? []
             : [Name];
     }
@@ -33,8 +34,10 @@ public sealed class NetworkController : IController
     {
         if (context.Now >= _countedAt && context.Now < _countedAt + Interval)
             return new ControllerDecision([], _countedAt + Interval);
-        _countedAt = context.Now;
         var state = context.State;
+        if (PlainOverlay.EndExemption(state) is { } end) // alone, because growth may change the cluster's record too
+            return new ControllerDecision([Transaction.Of(end)], context.Now + Interval);
+        _countedAt = context.Now;
         var changed = MapDifference.Between(_countedIndex, state.IndexEntries)
             .Select(entry => IndexKey.NetworkOf(entry.Key)).OfType<NetworkId>();
         _due =

@@ -1,9 +1,10 @@
 using System.Net;
+using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Decides about unencrypted overlay traffic. Two nodes encrypt only if both have WireGuard, so one node
-/// without it exchanges plain traffic with all others, and each of them has to allow that. Pure.</summary>
+/// without it needs plain traffic with all others. Two nodes have that traffic only if both allow it. Pure.</summary>
 public static class PlainOverlay
 {
     private const int MaxNamed = 5;
@@ -20,13 +21,13 @@ public static class PlainOverlay
         string[] objectors =
         [
             .. request.Network is { AllowsPlainOverlay: false } ? self : [],
-            .. peers.Where(node => Allows(node) == false).Select(NameOf),
+            .. peers.Where(Objects).Select(NameOf),
         ];
         if (peers.Length == 0 || objectors.Length == 0)
             return null;
         string[] lacking =
             [.. host.HasWireGuard ? [] : self, .. peers.Where(node => !HasWireGuard(node)).Select(NameOf)];
-        string[] down = [.. peers.Where(node => node.IsDown && Allows(node) == false).Select(NameOf)];
+        string[] down = [.. peers.Where(node => node.IsDown && Objects(node)).Select(NameOf)];
         var removal = down.Length == 0 ? "" : $". If {List(down)} will not return, use swarmnet node rm";
         return $"overlay traffic between nodes would not be encrypted, because WireGuard is missing on {List(lacking)}"
             + $": {RemedyFor(objectors)}{removal}";
@@ -38,20 +39,54 @@ public static class PlainOverlay
             ? state.Nodes.Values.FirstOrDefault(node => node is { IsDown: false, Description.Networking: null })
             : null;
 
-    /// <summary>Describes plain traffic that some node has not allowed.</summary>
+    /// <summary>The cluster was plain when it was upgraded or restored, or its upgrade has not decided that yet. Its
+    /// nodes need no setting.</summary>
+    public static bool IsExempt(StateSnapshot state) =>
+        !state.HasRecordedPlainOverlay() || state.Cluster is { HadPlainOverlay: true };
+
+    /// <inheritdoc cref="RoutedNode.AllowsPlainOverlay"/>
+    public static bool? SettingOf(StateSnapshot state, Node node) =>
+        IsExempt(state) || IsLoopback(node) ? null : Allows(node);
+
+    /// <summary>The nodes with WireGuard all reach each other, and so do those with the setting. Tasks belong in the
+    /// larger of these two groups.</summary>
+    /// <returns>the nodes outside that group, except those that are down</returns>
+    public static ImmutableArray<Node> CutOffNodes(StateSnapshot state)
+    {
+        if (IsExempt(state) || !state.Nodes.Values.Any(node => HasNetworks(node) && !HasWireGuard(node)))
+            return [];
+        Node[] nodes = [.. LiveMembers(state)];
+        if (!HasTraffic(nodes))
+            return [];
+        ImmutableArray<Node> lacking = [.. nodes.Where(node => !HasWireGuard(node))];
+        ImmutableArray<Node> objectors = [.. nodes.Where(Objects)];
+        return objectors.Length < lacking.Length ? objectors : lacking;
+    }
+
+    /// <summary>Describes plain traffic that some node has not allowed. Unless the cluster <see cref="IsExempt"/>, that
+    /// traffic is stopped.</summary>
     /// <returns>null if there is none</returns>
     public static (string Cause, string Remedy)? ProblemOf(StateSnapshot state)
     {
-        Node[] nodes = [.. Members(state)];
-        if (!HasTraffic(nodes) || nodes.All(node => Allows(node) != false))
+        Node[] nodes = [.. IsExempt(state) ? Members(state) : LiveMembers(state)];
+        if (!HasTraffic(nodes) || !nodes.Any(Objects))
             return null;
         return (
             $"WireGuard is missing on {List(nodes.Where(node => !HasWireGuard(node)).Select(NameOf))}",
-            RemedyFor(nodes.Where(node => Allows(node) == false).Select(NameOf)));
+            RemedyFor(nodes.Where(Objects).Select(NameOf)));
     }
 
     /// <summary>Decides <see cref="Cluster.HadPlainOverlay"/>. Includes hosts that have left and may return.</summary>
-    public static bool IsInUse(StateSnapshot state) => HasTraffic([.. state.Nodes.Values.Where(IsOnNetwork)]);
+    public static bool IsInUse(StateSnapshot state) =>
+        HasTraffic([.. state.Nodes.Values.Where(IsOnNetwork)]) && (IsExempt(state) || !Members(state).Any(Objects));
+
+    /// <summary>Ends the exemption once no node can need it. A node whose networks fail may need it again, and so may
+    /// one that has left or has not connected yet.</summary>
+    /// <returns>null if nothing changes</returns>
+    public static Change? EndExemption(StateSnapshot state) => state.Cluster is { HadPlainOverlay: true } cluster
+        && (state.Nodes.Values.All(HasWireGuard) || state.Nodes.Values.All(node => Allows(node) == true))
+            ? Change.Update(cluster with { HadPlainOverlay = false })
+            : null;
 
     /// <summary>The cluster has brought plain traffic through an upgrade or a restore, and still has it. It must
     /// be able to gain and replace hosts. A host that has left and returns counts with its former node.</summary>
@@ -73,11 +108,15 @@ public static class PlainOverlay
     private static IEnumerable<Node> Members(StateSnapshot state) => state.Nodes.Values
         .Where(node => IsOnNetwork(node) && !node.Status.HasLeft).OrderBy(NameOf, StringComparer.Ordinal);
 
+    private static IEnumerable<Node> LiveMembers(StateSnapshot state) => Members(state).Where(node => !node.IsDown);
+
+    private static bool IsOnNetwork(Node node) => HasNetworks(node) && !IsLoopback(node);
+
     /// <summary>Traffic to or from a loopback address cannot leave its machine.</summary>
-    private static bool IsOnNetwork(Node node)
+    private static bool IsLoopback(Node node)
     {
         var text = node.Description.Networking is { DataAddress: [_, ..] stated } ? stated : node.Status.Address;
-        return HasNetworks(node) && !(IPAddress.TryParse(text, out var address) && IPAddress.IsLoopback(address));
+        return IPAddress.TryParse(text, out var address) && IPAddress.IsLoopback(address);
     }
 
     /// <summary>Only a host that supports networks gets a key, so the error of such a node is temporary.</summary>
@@ -85,7 +124,9 @@ public static class PlainOverlay
 
     private static bool HasWireGuard(Node node) => node.Description.Networking is { PublicKey.Length: > 0 };
 
-    private static bool? Allows(Node node) => node.Description.Networking!.AllowsPlainOverlay;
+    private static bool? Allows(Node node) => node.Description.Networking?.AllowsPlainOverlay;
+
+    private static bool Objects(Node node) => Allows(node) == false;
 
     private static string NameOf(Node node) => node.Description.Hostname;
 

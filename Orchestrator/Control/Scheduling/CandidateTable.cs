@@ -1,3 +1,4 @@
+using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Usage;
 
@@ -14,11 +15,16 @@ internal sealed class CandidateTable
 {
     private readonly Dictionary<string, Candidate> _byId;
     private readonly double _overcommit;
+
+    /// <summary>A static filter reads this, and it can change through other nodes.</summary>
+    private readonly NodeId[] _cutOff;
+
     private long _lastGroupId;
 
     public CandidateTable(StateSnapshot state, UsageSnapshot? usage = null)
     {
         _overcommit = state.Overcommit;
+        _cutOff = CutOffIn(state);
         All = [.. state.Nodes.Values.Select(
             (node, at) => new Candidate(at, node, state.AllocatedOn(node.Id), _overcommit))];
         _byId = All.ToDictionary(candidate => candidate.Node.Key, StringComparer.Ordinal);
@@ -51,10 +57,11 @@ internal sealed class CandidateTable
     /// <summary>A unique number for a group of identical tasks, which tags its counters in each candidate.</summary>
     public long NextGroupId() => ++_lastGroupId;
 
-    /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
+    /// <returns>false if the set of nodes, the overcommit or the nodes that are cut off changed; the table must then be
+    /// rebuilt</returns>
     public bool TryUpdate(StateSnapshot state, UsageSnapshot? usage = null)
     {
-        if (state.Nodes.Count != Count || state.Overcommit != _overcommit)
+        if (state.Nodes.Count != Count || state.Overcommit != _overcommit || !CutOffIn(state).SequenceEqual(_cutOff))
             return false;
         Loads.BeginCycle(state, usage);
         // Both maps are sorted by node ID, so one merge pass pairs them, without a lookup per node.
@@ -71,6 +78,9 @@ internal sealed class CandidateTable
         }
         return true;
     }
+
+    private static NodeId[] CutOffIn(StateSnapshot state) =>
+        [.. PlainOverlay.CutOffNodes(state).Select(node => node.Id)];
 
     private bool TryUpdate(Candidate candidate, Node node, NodeAllocation allocated)
     {

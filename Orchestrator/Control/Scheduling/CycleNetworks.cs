@@ -10,10 +10,14 @@ internal sealed class CycleNetworks(StateSnapshot state, TaskAddresses addresses
 {
     private readonly GatewayPlacement _gateway = GatewayPorts.PlacementOf(state);
     private ImmutableArray<Node>? _unencrypted;
+    private HashSet<NodeId>? _cutOff;
 
     public StateSnapshot State => state;
 
     public ImmutableArray<Node> UnencryptedNodes => _unencrypted ??= NoEncryption.Of(state);
+
+    public bool IsCutOff(Node node) =>
+        (_cutOff ??= [.. PlainOverlay.CutOffNodes(state).Select(other => other.Id)]).Contains(node.Id);
 
     public SwarmNetwork? FirstFull(ImmutableArray<SwarmNetwork> networks)
     {

@@ -29,7 +29,7 @@ public static class FormatMigration
             var labels = cluster.Spec.Labels.SetItem(LabelNames.OpenPorts, $"{ports}");
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
         }
-        if (Introduces(Formats.DataDefaults) && PlainOverlay.IsInUse(state))
+        if (Introduces(Formats.EncryptedOverlay) && PlainOverlay.IsInUse(state))
             cluster = cluster with { HadPlainOverlay = true };
         if (Introduces(Formats.DataDefaults))
             changes.AddRange([

@@ -33,7 +33,10 @@ public static class Formats
     /// <summary>The defaults of version 0.7 that keep data, and the cluster's events.</summary>
     public const int DataDefaults = 20;
 
+    /// <summary>From this format on, nodes have no unencrypted overlay traffic that they have not allowed.</summary>
+    public const int EncryptedOverlay = 21;
+
     /// <summary>The newest format. Raise it for every new kind or field: an older manager would skip an unknown field,
     /// and its state would diverge. Lower formats stay readable.</summary>
-    public const int Current = 20;
+    public const int Current = 21;
 }

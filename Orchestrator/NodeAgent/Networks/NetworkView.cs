@@ -1,3 +1,5 @@
+using Orchestrator.NodeAgent.Networks.Routing;
+
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>The node's routing state, built from the leader's <see cref="NetworkUpdate"/>s (full or delta).</summary>
@@ -28,6 +30,10 @@ internal sealed record NetworkView
 
     internal ImmutableSortedDictionary<string, RoutedTask> Tasks { get; init; } = Ordinal<RoutedTask>();
 
+    /// <summary>The tasks on nodes to which this node has no transport. They are not in <see cref="Tasks"/>, so that
+    /// no connection is balanced to them.</summary>
+    private ImmutableSortedDictionary<string, RoutedTask> CutOffTasks { get; init; } = Ordinal<RoutedTask>();
+
     /// <summary>The equivalents of Kubernetes Services, by ID. <see cref="Services"/> are the workloads.</summary>
     internal ImmutableSortedDictionary<string, RoutedName> Names { get; init; } = Ordinal<RoutedName>();
 
@@ -46,7 +52,7 @@ internal sealed record NetworkView
         if (!update.Complete && update.AppliesTo != Version)
             return null;
         var before = update.Complete ? Empty : this; // a full update replaces everything
-        var tasks = before.Tasks.RemoveRange(update.RemovedTasks.Select(id => id.Value))
+        var tasks = before.Tasks.AddRange(before.CutOffTasks).RemoveRange(update.RemovedTasks.Select(id => id.Value))
             .SetItems(update.Tasks.Select(task => KeyValuePair.Create(task.Id.Value, task)));
         var removed = (update.Complete ? Tasks.Keys : update.RemovedTasks.Select(id => id.Value))
             .Where(id => !tasks.ContainsKey(id)).Select(id => Tasks.GetValueOrDefault(id)).OfType<RoutedTask>();
@@ -70,7 +76,7 @@ internal sealed record NetworkView
                 .SetItems(update.Certificates.Select(cert => KeyValuePair.Create(cert.Host, cert))),
             RemovedTasks =
                 [.. RemovedTasks.Concat(removed.Where(task => task.Node == update.Self)).TakeLast(MaxRemovedTasks)],
-        };
+        }.WithoutCutOffTasks();
     }
 
     /// <summary>The numbers of the other nodes that have tasks. A node without tasks may have no router.</summary>
@@ -96,11 +102,21 @@ internal sealed record NetworkView
         Nodes = [.. Nodes.Values],
         Networks = [.. Networks.Values],
         Services = [.. Services.Values],
-        Tasks = [.. Tasks.Values],
+        Tasks = [.. Tasks.Values, .. CutOffTasks.Values],
         Names = [.. Names.Values],
         Proxy = Proxy,
         Certificates = [.. Certificates.Values],
     };
+
+    private NetworkView WithoutCutOffTasks()
+    {
+        HashSet<int> nodes =
+            [.. Nodes.Values.Where(node => DataTransport.IsCutOff(node, this)).Select(node => node.Number)];
+        if (nodes.Count == 0)
+            return this;
+        var cutOff = CutOffTasks.AddRange(Tasks.Where(task => nodes.Contains(task.Value.Node)));
+        return this with { Tasks = Tasks.RemoveRange(cutOff.Keys), CutOffTasks = cutOff };
+    }
 
     private static ImmutableSortedDictionary<string, T> Ordinal<T>() =>
         ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);

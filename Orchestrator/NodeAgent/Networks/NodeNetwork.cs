@@ -81,15 +81,13 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
     public RequiredPorts ReadRequiredPorts()
     {
         var view = Desired.View;
-        var peers = view.Nodes.Values.Where(node => node.Number != view.Self && IPAddress.IsValid(node.Address));
-        var encrypts = view.Nodes.GetValueOrDefault(view.Self)?.PublicKey.Length > 0;
-        return new RequiredPorts(AddressesOf(_ => true), view.DataPort)
+        return new RequiredPorts(AddressesOf(view.Nodes.Values.Where(node => node.Number != view.Self)), view.DataPort)
         {
-            UnencryptedPeers = AddressesOf(node => encrypts && node.PublicKey.Length == 0),
+            UnencryptedPeers = DataTransport.Encrypts(view) ? AddressesOf(DataTransport.PlainPeers(view)) : [],
         };
 
-        IPAddress[] AddressesOf(Func<RoutedNode, bool> matches) =>
-            [.. peers.Where(matches).Select(node => IPAddress.Parse(node.Address))];
+        static IPAddress[] AddressesOf(IEnumerable<RoutedNode> nodes) =>
+            [.. nodes.Where(node => IPAddress.IsValid(node.Address)).Select(node => IPAddress.Parse(node.Address))];
     }
 
     public RoutedNetwork? Find(NetworkId id) => Desired.View.Networks.GetValueOrDefault(id.Value);
@@ -133,7 +131,7 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
     }
 
     /// <summary>Waits until <see cref="RunAsync"/> has put this host's WireGuard key into <see cref="Description"/>. A
-    /// session opened earlier would report no key, and traffic would be unencrypted until the next report.</summary>
+    /// session opened earlier would report no key, and the node would be cut off until the next report.</summary>
     public async Task WaitForKeyAsync(CancellationToken ct)
     {
         var tunnel = new Tunnel(_context.Tools, _settings);

@@ -27,7 +27,7 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>Path of a userspace WireGuard such as <c>wireguard-go</c>; empty to use the kernel's.</summary>
     public string WireGuardProgram { get; init; } = Environment.GetEnvironmentVariable("SWARMNET_WIREGUARD") ?? "";
 
-    /// <summary>The daemon's setting <c>allow-plain-overlay</c>, which the managers apply.</summary>
+    /// <summary>The daemon's setting <c>allow-plain-overlay</c>, which the managers send to all nodes.</summary>
     public bool AllowsPlainOverlay { get; init; }
 
     public string TunnelDevice { get; init; } = "sn1";

@@ -15,9 +15,14 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
     {
         try
         {
-            return File.Exists(_path)
-                ? NetworkView.Empty.With(RecordSerializer.Deserialize<NetworkUpdate>(settings.ReadSecret(_path)))
-                : null;
+            if (!File.Exists(_path))
+                return null;
+            var saved = RecordSerializer.Deserialize<NetworkUpdate>(settings.ReadSecret(_path));
+            // The daemon's setting may have changed since the managers sent it.
+            var nodes = saved.Nodes.Select(node => node.Number == saved.Self && node.AllowsPlainOverlay is not null
+                ? node with { AllowsPlainOverlay = settings.AllowsPlainOverlay }
+                : node);
+            return NetworkView.Empty.With(saved with { Nodes = [.. nodes] });
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
@@ -25,9 +30,10 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
         }
     }
 
-    /// <summary>Whether certificates or access rules changed. Unlike task changes, they are saved at once.</summary>
+    /// <summary>Whether nodes, certificates or access rules changed. Unlike tasks, they are saved at once.</summary>
     internal bool IsUrgent(NetworkView view) => !ReferenceEquals(view.Certificates, _attempted.Certificates)
         || !ReferenceEquals(view.Proxy, _attempted.Proxy) || view.OpenPorts != _attempted.OpenPorts
+        || !ReferenceEquals(view.Nodes, _attempted.Nodes)
         || (!ReferenceEquals(view.Services, _attempted.Services) && !HttpOf(view).SequenceEqual(HttpOf(_attempted)));
 
     internal void Save(NetworkView view)

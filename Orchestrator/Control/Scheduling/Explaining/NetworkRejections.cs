@@ -13,6 +13,12 @@ public static class NetworkRejections
             + NoEncryption.Describe(group.Networks.UnencryptedNodes),
         NoEncryption.Remedy);
 
+    internal static RejectionDetail CutOff(TaskGroupContext group)
+    {
+        var (cause, remedy) = PlainOverlay.ProblemOf(group.Networks.State)!.Value;
+        return new($"overlay traffic between the node and other nodes is stopped: {cause}", remedy);
+    }
+
     internal static RejectionDetail Addresses(TaskGroupContext group)
     {
         var full = group.Networks.FirstFull(group.Request.Networks)!;

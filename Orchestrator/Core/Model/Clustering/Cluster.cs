@@ -43,7 +43,7 @@ public sealed record Cluster : StoreObject
     [Key(13)] public ImmutableArray<RestoreRecord> Restores { get; init; } = [];
 
     /// <summary>Nodes exchanged unencrypted overlay traffic at the time of an upgrade or in a restored backup.
-    /// </summary>
+    /// They may do so without the setting <c>allow-plain-overlay</c> until the leader clears this.</summary>
     [Key(14)] public bool HadPlainOverlay { get; init; }
 
     public override string Key => Id.Value;

@@ -70,6 +70,9 @@ public sealed record RoutedNode
 
     /// <summary>The WireGuard key; empty for a node that cannot encrypt.</summary>
     [Key(2)] public string PublicKey { get; init; } = "";
+
+    /// <summary>The daemon's setting <c>allow-plain-overlay</c>; null if the node needs none.</summary>
+    [Key(3)] public bool? AllowsPlainOverlay { get; init; }
 }
 
 [MessagePackObject]

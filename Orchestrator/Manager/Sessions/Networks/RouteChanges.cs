@@ -29,6 +29,8 @@ internal sealed class RouteChanges
             AddAffected(network);
         foreach (var node in MapDifference.Between(before.Nodes, after.Nodes))
             AddAffected(node);
+        if (PlainOverlay.IsExempt(before) != PlainOverlay.IsExempt(after))
+            Nodes.UnionWith(after.Nodes.Keys);
         foreach (var task in MapDifference.Between(before.Tasks, after.Tasks))
             AddAffected(task.Before, task.After);
         // A change to an auth server affects the services that it protects: they switch to it once it is ready.

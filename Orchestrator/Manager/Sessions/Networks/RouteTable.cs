@@ -62,7 +62,7 @@ internal sealed record RouteTable
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
             OpenPorts = ClusterOpenPorts.ForNodes(state),
-            Nodes = UpdateRows(Routes.Nodes, changes.Nodes, id => ToRouted(state.Node(new(id)))),
+            Nodes = UpdateRows(Routes.Nodes, changes.Nodes, id => ToRouted(state, state.Node(new(id)))),
             Networks = networks,
             Services = services,
             ServicesByNetwork = IndexByNetwork(services),
@@ -151,13 +151,14 @@ internal sealed record RouteTable
             .Concat(task.Addresses.Select(address => address.Network));
 
     /// <returns>null also for a node that has not been assigned its overlay number yet</returns>
-    private static RoutedNode? ToRouted(Node? node) => node is null or { Number: 0 } ? null : new RoutedNode
+    private static RoutedNode? ToRouted(StateSnapshot state, Node? node) => node is null or { Number: 0 } ? null : new()
     {
         Number = node.Number,
         Address = node.Description.Networking is { DataAddress.Length: > 0 } networking
             ? networking.DataAddress
             : node.Status.Address,
         PublicKey = node.Description.Networking?.PublicKey ?? "",
+        AllowsPlainOverlay = PlainOverlay.SettingOf(state, node),
     };
 
     private static RoutedTask? ToRouted(StateSnapshot state, AttachedContainer? container) =>

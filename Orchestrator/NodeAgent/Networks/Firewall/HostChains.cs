@@ -7,6 +7,8 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// daemon refills those of the previous version. <see cref="Text"/> passes each chain's name to its rules.</summary>
 internal static class HostChains
 {
+    internal const string InputChain = "inward";
+
     private const string ForwardChain = "onward";
     private const string PortsByAddress = "single"; // the set of the ports that are published on one host address
     private const string DnatByAddress = "at"; // maps those ports to their DNAT targets
@@ -36,7 +38,7 @@ internal static class HostChains
         $"table {HostRules.Table} {{", .. Sets.Select(set => $"  {set.Kind} {set.Name} {{ {set.Type} }}"),
         DropBeforeNat(chain: "late"),
         DnatPublishedPorts(range4, range6, preroutingChain: "arrive", outputChain: "own", dnatChain: "up"),
-        DisguiseRouterAsContainer, FilterInputAndForward(inputChain: "inward", vxlanChain: "frames"),
+        DisguiseRouterAsContainer, FilterInputAndForward(InputChain, vxlanChain: "frames"),
         Masquerade(chain: "leave"), "}\n",
     ]);
 

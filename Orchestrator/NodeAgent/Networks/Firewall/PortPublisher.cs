@@ -52,7 +52,7 @@ internal sealed partial class PortPublisher(
         // One transaction, so that no port is ever forwarded without its gate.
         var rules = HostRules.Render(view, forwarded, hostPorts.Ports, exemptions, uplink) + InputGate.Render(
             [.. forwarded, .. EnginePorts(desired)], exemptions, OpenPorts(view), PeerAddresses(view), desired.Filter,
-            settings.HasIpv6);
+            settings.HasIpv6) + PlainFrameRules.Render(view, settings.TunnelDevice);
         await _reinjection.ApplyAsync(desired.Filter.Devices, repairsDrift, ct);
         Filtered = PortSet.UnionOf(
                 from port in forwarded.Concat(EnginePorts(desired))
