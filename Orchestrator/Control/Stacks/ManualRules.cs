@@ -34,6 +34,38 @@ public static class ManualRules
         return old with { Spec = spec, RuleBaseline = BaselineOf(desired, spec) };
     }
 
+    /// <summary><c>docker stack deploy</c> states the files' rules. A rule that it leaves unchanged stays a command's,
+    /// because <c>docker service scale</c> sends the same request, with the stored labels.</summary>
+    public static Service AfterDockerDeployment(Service old, Service next)
+    {
+        if (old.RuleBaseline is not { } baseline || RulesOf(old.Spec).SequenceEqual(RulesOf(next.Spec)))
+            return next;
+        return next with
+        {
+            RuleBaseline = new() { Files = WithChanges(baseline.Files), Applied = WithChanges(baseline.Applied) },
+        };
+
+        ImmutableSortedDictionary<string, string> WithChanges(ImmutableSortedDictionary<string, string> rules)
+        {
+            var stated = With(old.Spec, rules);
+            return RulesOf(Options.Aggregate(next.Spec, (spec, option) => ScopedOption.SetAll(
+                spec, ScopesOf(option, stated, old.Spec, next.Spec),
+                rule => rule.ValueIn(rule.ValueIn(next.Spec) == rule.ValueIn(old.Spec) ? stated : next.Spec))));
+        }
+    }
+
+    /// <summary>Whether a deployment of the spec, or a rollback to it, would have a rule to keep.</summary>
+    internal static bool AreMissingIn(Service old, ServiceSpec spec, bool isRollback)
+    {
+        if (old.RuleBaseline is null)
+            return false;
+        var merged = (isRollback ? AfterRollback(old, spec) : AfterDeployment(old, spec)).Spec;
+        return Options.Except([RouteOptions.SignIn, GatewayOptions.UnprotectedPorts]) // these restrict nobody
+            .SelectMany(option => ScopesOf(option, merged, spec))
+            .Where(rule => rule.ValueIn(spec) is not { } value || value != rule.ValueIn(old.Spec)) // else unchanged
+            .Any(rule => rule.ValueIn(merged) != rule.ValueIn(spec));
+    }
+
     /// <summary>A rollback changes no file, so the next deployment is still compared with the last one.</summary>
     public static Service AfterRollback(Service old, ServiceSpec target)
     {
@@ -48,11 +80,20 @@ public static class ManualRules
 
     /// <param name="service">after a deployment or rollback</param>
     /// <returns>null if no rule was kept</returns>
-    public static string? Describe(Service service)
+    public static string? Describe(Service service) => RemovalCommand(service) is { } command
+        ? $"kept the access rules that a command has set for service {service.Spec.Name}. Add them to the files, or "
+            + $"drop them: {command}"
+        : null;
+
+    /// <returns>the command that undoes what commands have changed in the rules; null if they have changed none
+    /// </returns>
+    internal static string? RemovalCommand(Service service)
     {
         var spec = service.Spec;
         var applied = With(spec, service.RuleBaseline?.Applied ?? RulesOf(spec));
         var (now, before) = (OverridesOf(spec), OverridesOf(applied));
+        // An option for a domain that a command has removed would be refused.
+        before.RemoveAll(item => !RouteOverrides.IsServed(item, GatewayOptions.Domains.Of(spec)));
         var flags = string.Concat(Options.Where(option => option.TextIn(spec) != option.TextIn(applied))
             .Select(option => option.TextIn(applied) is { } text
                 ? Flag("label-add", $"{option.Label}={text}")
@@ -60,9 +101,9 @@ public static class ManualRules
             .Concat(now.ExceptBy(before.Select(item => (item.Route, item.Option)), item => (item.Route, item.Option))
                 .Select(item => Flag("domain-option-rm", $"{item}")))
             .Concat(before.Except(now).Select(item => Flag("domain-option-add", $"{item}"))));
-        return flags.Length == 0 ? null : $"kept the access rules that a command has set for service {spec.Name}. Add "
-            + $"them to the files, or drop them: swarmnet service update{flags} {spec.Name}"
-            + Namespaces.Flag(spec.Namespace);
+        return flags.Length == 0
+            ? null
+            : $"swarmnet service update{flags} {spec.Name}{Namespaces.Flag(spec.Namespace)}";
 
         static string Flag(string name, string value) => $" --{name} {ShellWords.Quote(value)}";
     }
@@ -79,12 +120,9 @@ public static class ManualRules
             ? target
             : RouteOverrides.WithItems(target, RouteOptions.Overrides.Of(target).Except(revoked));
         foreach (var option in Options.Where(Applies))
-        {
-            var overrides = OverridesOf(target).Concat(OverridesOf(current)).Where(item => item.Option == option);
             merged = ScopedOption.SetAll(
-                merged, ScopedOption.InScopesOf([.. overrides], option),
+                merged, ScopesOf(option, target, current),
                 rule => Choose(rule) is { Length: > 0 } value ? value : null);
-        }
         return undoes ? RouteOverrides.WithItems(merged, RouteOptions.Overrides.Of(merged).Union(revoked)) : merged;
 
         ServiceSpec Renamed(ServiceSpec spec) => RenamedRoutes.ExtendRules(spec, target);
@@ -147,6 +185,9 @@ public static class ManualRules
             : CallerName.Parse(wide) is { } all && CallerName.Parse(item) is { } caller && (caller.IsNone
                 || ((all.IsAnyone || all.Name == caller.Name) && (all.Port == 0 || all.Port == caller.Port)));
     }
+
+    private static List<ScopedOption> ScopesOf(ServiceOption option, params ServiceSpec[] specs) =>
+        ScopedOption.InScopesOf([.. specs.SelectMany(OverridesOf).Where(item => item.Option == option)], option);
 
     private static List<RouteOverride> OverridesOf(ServiceSpec spec) =>
         [.. RouteOptions.Overrides.Of(spec).Where(item => Options.Contains(item.Option))];

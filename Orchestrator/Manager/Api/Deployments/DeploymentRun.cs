@@ -78,6 +78,7 @@ internal sealed record DeploymentRun(ManagerContext Manager, string Stack, bool 
             await desired.CheckAsync(outcome);
             if (order is null)
                 return (desired, outcome);
+            RequireNoDroppedRules(desired, outcome);
             var services = desired.AwaitedServices(search.Rejections);
             if (!IsSubmission || ExpectedPlan is not null)
             {
@@ -116,6 +117,14 @@ internal sealed record DeploymentRun(ManagerContext Manager, string Stack, bool 
             Services = [.. services], Files = Files, Target = target,
             BuiltImages = [.. desired.Revision.BuiltImages, .. dryRun.Manager.PromotedImages!],
         };
+    }
+
+    private void RequireNoDroppedRules(IStackWrites desired, DeploymentOutcome outcome)
+    {
+        var refusals = desired.StackNamespaces.SelectMany(ns => DroppedRules.ByRename(
+            outcome.Before.In(ns), outcome.After.In(ns), Stack, isRollback: desired.Revision.RollbackTo is not null));
+        if (string.Join('\n', refusals) is { Length: > 0 } message)
+            throw ApiException.Conflict(message);
     }
 }
 

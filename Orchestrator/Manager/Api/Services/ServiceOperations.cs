@@ -52,7 +52,9 @@ internal sealed class ServiceOperations(ManagerContext manager)
         var spec = references.Resolve(Complete(body, before, stored));
         await CopiedProjects.RequireNoSwitchAsync(manager, stored, spec, ct);
         await KeptImageFiles.RequireNoneAsync(manager, stored, spec, authOf(stored), ct);
-        var writeWarnings = await ServiceWrites.UpdateAsync(manager, target, spec, authOf, ct, options.IsDeployment);
+        var isDockerDeployment = UserAgents.IsDocker(manager.UserAgent) && !options.NamesAuthSource;
+        var writeWarnings = await ServiceWrites.UpdateAsync(
+            manager, target, spec, authOf, ct, options.IsDeployment, isDockerDeployment);
         // A deployment replaces the whole spec, which may affect maintenance pages. It also updates the migrations,
         // whereas an update of one service leaves them behind. Docker's client may be running "stack deploy".
         var mayBeDeployment = options.IsDeployment || UserAgents.IsDocker(manager.UserAgent);
@@ -139,12 +141,19 @@ internal sealed record ServiceComparison(ServiceSpec Requested, StateSnapshot St
 internal sealed record ServiceUpdateOptions(
     string? RegistryAuth, bool UsesPreviousAuth, bool RollsBack, bool IsDeployment)
 {
+    /// <summary><c>docker service update</c> does so unless it sends credentials, but <c>docker stack deploy</c> never
+    /// does.</summary>
+    public bool NamesAuthSource { get; init; }
+
     /// <param name="argument">returns a query argument; empty if it is absent</param>
     public static ServiceUpdateOptions Parse(Func<string, string> argument, string? registryAuth)
     {
         return new(
             registryAuth, Is("registryAuthFrom", "previous-spec", otherwise: "spec"),
-            Is("rollback", "previous", otherwise: "none"), QueryArguments.IsTrue(argument("deploy")));
+            Is("rollback", "previous", otherwise: "none"), QueryArguments.IsTrue(argument("deploy")))
+        {
+            NamesAuthSource = argument("registryAuthFrom").Length > 0,
+        };
 
         bool Is(string name, string expected, string otherwise)
         {

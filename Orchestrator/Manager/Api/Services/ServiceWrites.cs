@@ -7,6 +7,7 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
@@ -92,9 +93,10 @@ internal static class ServiceWrites
         return changes.AddRange(nodeAffinityForHostPaths).AddRange(extraChanges);
     }
 
+    /// <param name="isDockerDeployment">the request may come from <c>docker stack deploy</c></param>
     public static async Task<IReadOnlyList<string>> UpdateAsync(
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
-        CancellationToken ct, bool isDeployment = false)
+        CancellationToken ct, bool isDeployment = false, bool isDockerDeployment = false)
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
@@ -104,7 +106,7 @@ internal static class ServiceWrites
         {
             var next = WithNewSpec(state, old, spec, isDeployment, manager);
             return next with { RegistryAuth = authOf(old) };
-        }, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct);
+        }, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct, isDockerDeployment);
         return [.. warnings, .. pins.Warnings];
     }
 
@@ -306,13 +308,19 @@ internal static class ServiceWrites
     /// <remarks>Only the concurrent cleanup of a revision causes a retry.</remarks>
     private static Task<IReadOnlyList<string>> CommitRevisionAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
-        UpdateState phase, string message, bool isDeployment, AbsolutePathPins? pins, CancellationToken ct) =>
+        UpdateState phase, string message, bool isDeployment, AbsolutePathPins? pins, CancellationToken ct,
+        bool isDockerDeployment = false) =>
         manager.CommitAsync(state =>
         {
             var old = target.RequireCurrent(state);
             var next = change(state, old);
+            if (UserAgents.IsDocker(manager.UserAgent)
+                && DroppedRules.ByDocker(old, next.Spec, manager.IsRollback) is { } refusal)
+                throw ApiException.Conflict(refusal);
+            if (isDockerDeployment)
+                next = ManualRules.AfterDockerDeployment(old, next);
             // The rules that return with earlier tasks are those of earlier files, so the next deployment resets them.
-            if (!isDeployment)
+            else if (!isDeployment)
                 next = phase == UpdateState.RollbackStarted && !TemplateIdentity.AreSameVersion(old.Spec, next.Spec)
                     ? next with { RuleBaseline = ManualRules.AfterRollback(old, next.Spec).RuleBaseline }
                     : ManualRules.AfterCommand(old, next);
