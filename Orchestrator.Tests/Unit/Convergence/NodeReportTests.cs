@@ -100,5 +100,7 @@ public sealed class NodeReportTests
 
         public Task<LeaderView?> ReadAsync(ImmutableArray<NodeId> nodes, CancellationToken ct) =>
             Task.FromResult(Now is { } now ? new LeaderView(now, 0, nodes.ToDictionary(node => node.Value, _ => now)) : null);
+
+        public Task<IReadOnlyList<NodeId>?> NodesBehindAsync(ulong index, CancellationToken ct) => throw new NotSupportedException();
     }
 }

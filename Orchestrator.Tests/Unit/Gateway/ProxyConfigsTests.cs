@@ -1,5 +1,7 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.Tests.Unit.Gateway;
@@ -19,6 +21,20 @@ public sealed class ProxyConfigsTests
         Assert.That(config.SourceAddress, Is.EqualTo("169.254.0.1"));
         Assert.That(config.Services.Single().Tasks.Select(task => task.Address), Is.EqualTo(["10.0.1.5"]));
         Assert.That(config.Certificates.Single().Host, Is.EqualTo("web.test"));
+    }
+
+    [Test]
+    public async Task A_configuration_that_was_not_sent_counts_as_applied_only_without_proxies([Values] bool mayRunProxy)
+    {
+        var folder = Directory.CreateTempSubdirectory("swarmnet-proxy-");
+        var settings = new NodeNetworkSettings(folder.FullName, "/bin/false", "") { MemoryDirectory = folder.FullName };
+        // A file in the place of a directory fails the reconciler before it contacts a proxy.
+        await File.WriteAllTextAsync(mayRunProxy ? settings.Directory : settings.ProxyDirectory, "");
+        using var proxy = new ProxyReconciler(
+            new NetworkTools(TimeProvider.System), settings, router: "", TimeProvider.System, NullLogger.Instance);
+        Assert.That(await proxy.ApplyAsync(DesiredOf(Domain), default), Is.EqualTo(!mayRunProxy));
+        Assert.That(proxy.Error, Does.StartWith("cannot configure the proxy"));
+        folder.Delete(recursive: true);
     }
 
     [Test]

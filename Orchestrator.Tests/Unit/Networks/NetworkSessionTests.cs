@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
+using Orchestrator.Manager.Sessions;
 using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Networks;
@@ -94,6 +95,36 @@ public sealed class NetworkSessionTests
             if (await agent.ReceiveAnyAsync(ct) is AssignmentSet set
                 && set.Put.Any(put => put.TaskId == task.Id && put.Desired == TaskState.Shutdown))
                 return;
+    }
+
+    [Test]
+    public async Task A_node_is_behind_until_it_acknowledges_the_routes_of_a_state(CancellationToken ct)
+    {
+        AddNetwork();
+        await using var agent = await ConnectAsync(node, ct);
+        await BothAsync(agent, ct);
+        manager.Update(manager.State.Node(other.NodeId)! with { Description = Capable });
+        var first = await UntilAsync(agent, AddTask(node, "10.0.1.5", TaskState.Running).Id, serves: true, ct);
+        var earlier = manager.State.Index;
+        var second = await UntilAsync(agent, AddTask(node, "10.0.1.6", TaskState.Running).Id, serves: true, ct);
+
+        using var follower = manager.Pki.Manager(ManagerUnderTest.Now);
+        manager.Proposer.Apply(Change.Create(new Node { Id = follower.NodeId, Spec = new() { Role = NodeRole.Manager } }));
+        using var leader = new LeaderViewSource(new LiveIdentity(follower), TimeProvider.System, () => null, () => manager.Address.Authority);
+        await agent.SayAsync(new NetworkAck { Number = first }, ct);
+        await UntilOnlyOtherIsBehindAsync(earlier);
+        Assert.That(manager.Dispatcher.NodesBehind(manager.State.Index), Does.Contain(node.NodeId));
+
+        await agent.SayAsync(new NetworkAck { Number = second }, ct);
+        await UntilOnlyOtherIsBehindAsync(manager.State.Index);
+        manager.Proposer.Apply(Change.Create(new Secret { Id = new("unused"), Name = "unused" })); // wakes no session
+        await UntilOnlyOtherIsBehindAsync(manager.State.Index);
+
+        async Task UntilOnlyOtherIsBehindAsync(ulong index)
+        {
+            while (await leader.NodesBehindAsync(index, ct) is not [var only] || only != other.NodeId)
+                ct.ThrowIfCancellationRequested();
+        }
     }
 
     [Test]

@@ -30,6 +30,7 @@ public sealed class NamespaceScopeTests
         ["Webhooks/EventWebhookEndpoints.cs"] = "a test message finds its sink plugin; webhooks and plugins belong to no namespace",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
         ["Gateway/BypassAdmission.cs"] = "compares only the routes of services in one namespace",
+        ["Gateway/PendingNodesEndpoint.cs"] = "checks whether any namespace has an access rule, and names only nodes",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
         ["Images/DeclaredVolumes.cs"] = "reads only nodes",
         ["Images/ImageTag.cs"] = "checks whether any namespace built a shared tag, and names none",

@@ -97,6 +97,19 @@ public sealed record GatewayPortsDto
     public uint HttpsPort { get; set; } = 443;
 }
 
+/// <summary>The hostnames of the nodes that have not confirmed some access rules.</summary>
+public sealed record PendingNodesDto
+{
+    /// <summary>The state that has the rules. Send it with the next request.</summary>
+    public ulong Index { get; set; }
+
+    public IReadOnlyList<string> Connected { get; set; } = [];
+
+    /// <summary>These apply the rules when they reconnect.</summary>
+    public IReadOnlyList<string> Disconnected { get; set; } = [];
+}
+
+[JsonSerializable(typeof(PendingNodesDto))]
 [JsonSerializable(typeof(GatewayPortsDto))]
 [JsonSerializable(typeof(IReadOnlyList<RouteDto>))]
 [JsonSerializable(typeof(GatewaySettingsDto))]

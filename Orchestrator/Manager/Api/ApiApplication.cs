@@ -113,6 +113,7 @@ public static class ApiApplication
         new PathEndpoints(context).Map(app);
         new BackupEndpoints(context).Map(app);
         new RouteEndpoints(context).Map(app);
+        new PendingNodesEndpoint(context).Map(app);
         new ExplainEndpoints(context).Map(app);
         new RevisionEndpoints(context).Map(app);
         new StackEndpoints(context).Map(app);

@@ -98,6 +98,22 @@ public sealed class Dispatcher
     /// <returns>null if the node has no session</returns>
     internal string? ConnectedVersionOf(NodeId node) => _shared.Sessions.Find(node)?.Hello?.Description.DaemonVersion;
 
+    /// <summary>The nodes that have not acknowledged the routes and access rules of that state, or a later one.
+    /// </summary>
+    /// <remarks>Wakes their sessions, because one that no change has affected has not seen the newer states.</remarks>
+    internal ImmutableArray<NodeId> NodesBehind(ulong index)
+    {
+        ImmutableArray<NodeId> behind =
+        [
+            .. from node in _shared.State.Nodes.Values
+               where node.Description.Networking is not null
+               where (_shared.Sessions.Find(node.Id)?.Networks.AppliedIndex ?? 0) < index
+               select node.Id,
+        ];
+        _shared.Sessions.Wake(behind);
+        return behind;
+    }
+
     /// <summary>Sends the changed <see cref="DispatchingContext.ManagerAddresses"/> to the agents.</summary>
     public void ManagersChanged() => _shared.Sessions.Wake(_shared.Sessions.Nodes);
 

@@ -169,6 +169,7 @@ public static class DispatchingEndpoints
         {
             Now = view.Now, Index = view.Index, TermStart = view.TermStart,
             Nodes = [.. view.ConfirmedUntil.Select(pair => new ConfirmedNode { Id = pair.Key, Until = pair.Value })],
+            Behind = request.RoutesIndex > 0 ? dispatcher.NodesBehind(request.RoutesIndex) : [],
         };
         await ClusterCall.WriteAsync(context, response, ct);
     }

@@ -9,6 +9,10 @@ public interface ILeaderViewSource
     /// <param name="nodes">the leader first requests a confirmation from these, and awaits it briefly</param>
     /// <returns>null if no leader responds</returns>
     Task<LeaderView?> ReadAsync(ImmutableArray<NodeId> nodes, CancellationToken ct);
+
+    /// <inheritdoc cref="Dispatcher.NodesBehind"/>
+    /// <returns>null if no leader responds</returns>
+    Task<IReadOnlyList<NodeId>?> NodesBehindAsync(ulong index, CancellationToken ct);
 }
 
 /// <summary>Reads the <see cref="LeaderView"/> on any manager.</summary>
@@ -28,27 +32,34 @@ internal sealed class LeaderViewSource(
     {
         if (getDispatcher() is { } dispatcher)
             return await dispatcher.Confirmations.ReadAsync(nodes, ct);
+        if (await FetchAsync(new() { Nodes = nodes }, ct) is not { } view)
+            return null;
+        var until = view.Nodes.ToDictionary(node => node.Id, node => node.Until);
+        return new(view.Now, view.Index, until) { TermStart = view.TermStart };
+    }
+
+    public async Task<IReadOnlyList<NodeId>?> NodesBehindAsync(ulong index, CancellationToken ct) =>
+        getDispatcher()?.NodesBehind(index) ?? (await FetchAsync(new() { RoutesIndex = index }, ct))?.Behind;
+
+    public void Dispose() => _client.Dispose();
+
+    private async Task<LeaderViewResponse?> FetchAsync(LeaderViewRequest request, CancellationToken ct)
+    {
+        if (leaderAddress() is not { Length: > 0 } leader)
+            return null;
         try
         {
-            return leaderAddress() is { Length: > 0 } leader ? await FetchAsync(leader, nodes, ct) : null;
+            using var body = new ReadOnlyMemoryContent(RecordSerializer.Serialize(request));
+            using var response =
+                await _client.PostAsync(new Uri($"https://{leader}{ClusterPaths.LeaderView}"), body, ct);
+            return response.IsSuccessStatusCode
+                ? RecordSerializer.Deserialize<LeaderViewResponse>(await response.Content.ReadAsByteArrayAsync(ct))
+                : null;
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException
             or ObjectDisposedException or OperationCanceledException && !ct.IsCancellationRequested)
         {
             return null;
         }
-    }
-
-    public void Dispose() => _client.Dispose();
-
-    private async Task<LeaderView?> FetchAsync(string leader, ImmutableArray<NodeId> nodes, CancellationToken ct)
-    {
-        using var body = new ReadOnlyMemoryContent(RecordSerializer.Serialize(new LeaderViewRequest { Nodes = nodes }));
-        using var response = await _client.PostAsync(new Uri($"https://{leader}{ClusterPaths.LeaderView}"), body, ct);
-        if (!response.IsSuccessStatusCode)
-            return null;
-        var view = RecordSerializer.Deserialize<LeaderViewResponse>(await response.Content.ReadAsByteArrayAsync(ct));
-        var until = view.Nodes.ToDictionary(node => node.Id, node => node.Until);
-        return new(view.Now, view.Index, until) { TermStart = view.TermStart };
     }
 }

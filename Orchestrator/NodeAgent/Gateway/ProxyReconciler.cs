@@ -36,6 +36,10 @@ internal sealed partial class ProxyReconciler(
 
     /// <summary>The configuration in the file and in all proxies; empty if that is unknown.</summary>
     private byte[] _applied = [];
+
+    /// <summary>The current <see cref="ApplyAsync"/> has reached all proxies, even if it cannot write the file.
+    /// </summary>
+    private bool _isDelivered;
     private bool _isRemoved;
     private int _pid;
     private volatile MeshRedirect _mesh = MeshRedirect.None;
@@ -129,11 +133,13 @@ internal sealed partial class ProxyReconciler(
         }
     }
 
-    /// <summary>On return, every proxy is configured or was killed. Failures go to <see cref="Error"/>.</summary>
+    /// <summary>Configures every proxy, or kills it. Failures go to <see cref="Error"/>.</summary>
     /// <param name="desired">the desired state, whose routes are already in the kernel</param>
-    internal async Task ApplyAsync(DesiredNetworkState desired, CancellationToken ct)
+    /// <returns>false if a proxy may still have an earlier configuration</returns>
+    internal async Task<bool> ApplyAsync(DesiredNetworkState desired, CancellationToken ct)
     {
         using var permit = await _applyLock.AcquireAsync(ct);
+        _isDelivered = false;
         try
         {
             if (!_isRemoved)
@@ -147,6 +153,7 @@ internal sealed partial class ProxyReconciler(
             if (!_mesh.HasFailed)
                 _mesh = _mesh with { HasFailed = true };
         }
+        return _isDelivered || !Directory.Exists(_directory);
     }
 
     /// <summary>The node leaves its cluster: kills all proxies and removes their files.</summary>
@@ -203,7 +210,10 @@ internal sealed partial class ProxyReconciler(
     private async Task<ImmutableArray<ProxyReport>> ConfigureAsync(CancellationToken ct)
     {
         if (_applied.AsSpan().SequenceEqual(_serialized) && File.Exists(_configFile))
+        {
+            _isDelivered = true;
             return await SendAsync(new ProxyRequest(), ct);
+        }
         _applied = [];
         ImmutableArray<ProxyReport> reports;
         try
@@ -214,6 +224,7 @@ internal sealed partial class ProxyReconciler(
         finally // the running proxies get the configuration even if the file cannot be written
         {
             reports = await SendAsync(new ProxyRequest { Config = _config }, ct);
+            _isDelivered = true;
         }
         _applied = _serialized;
         return reports;

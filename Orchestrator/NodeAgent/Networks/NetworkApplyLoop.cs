@@ -106,7 +106,9 @@ internal sealed class NetworkApplyLoop(
         if (programsKernel)
             await ProgramKernelAsync(desired, fullCheck, ct);
         // With nothing to program, skip the proxy loop and acknowledge at once, so that the leader does not wait.
-        var hasNewAck = !programsKernel && context.Inputs.Acknowledge(version);
+        // On a host with an error, however, the proxy of an earlier daemon may still run with its access rules.
+        var hasNewAck = !programsKernel && ProxyProcesses.In(_settings.ProxyDirectory).IsEmpty
+            && context.Inputs.Acknowledge(version);
         foreach (var task in waiting)
             CompleteIfPossible(task, desired, hostError);
         context.ReportError(hostError.Length > 0 ? hostError : maintenance.Error, hasNewAck);

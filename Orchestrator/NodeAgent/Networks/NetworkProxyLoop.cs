@@ -36,11 +36,11 @@ internal sealed class NetworkProxyLoop(NetworkContext context, ActivationWatch a
     {
         var meshBefore = proxy.Mesh;
         proxy.IsConnected = !context.Inputs.HasLostSession() && input.Desired.View.Version > 0;
-        await proxy.ApplyAsync(input.Desired, ct);
+        var isConfigured = await proxy.ApplyAsync(input.Desired, ct);
         await activationRequests.ConnectAsync(proxy.QueueingProxies, ct);
         if (!ReferenceEquals(meshBefore, proxy.Mesh)) // the apply loop redirects service mesh traffic to the proxy
             context.RequestApply(isUrgent: true);
-        var hasNewAck = input.FullyApplied is { } version && context.Inputs.Acknowledge(version);
+        var hasNewAck = isConfigured && input.FullyApplied is { } version && context.Inputs.Acknowledge(version);
         var (error, failing, erring) = (proxy.Error, proxy.FailingRoutes, proxy.ErringServices);
         context.UpdateStatus(before => before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
             && before.ErringServices.SequenceEqual(erring)

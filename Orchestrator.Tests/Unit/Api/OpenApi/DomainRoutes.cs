@@ -24,6 +24,18 @@ internal static class DomainRoutes
         {
             Response = RouteBody.Of(RouteJson.Wire.GatewayPortsDto),
         },
+        new("GET /swarmnet/v1/gateway/pending", "listPendingNodes", "List the nodes that have not confirmed access rules")
+        {
+            Parameters =
+            [
+                new("service", "Only for the rules of the service with this name, ID or ID prefix."),
+                new("stack", "Only for the rules of this stack's services."),
+                new("secret", "Only for the services whose password file is the secret with this ID."),
+                new("index", "The `Index` of the first response, so that later changes are not awaited."),
+            ],
+            Response = RouteBody.Of(RouteJson.Wire.PendingNodesDto),
+            Errors = [400, 404],
+        },
         new("POST /swarmnet/v1/gateway/update", "updateGateway", "Change the gateway's settings")
         {
             Request = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto), Errors = [400, 409, 500],

@@ -54,6 +54,8 @@ internal static class GatewayCommands
         }, ct);
         if (trusted.Added.Concat(peers.Added).Any(range => range.EndsWith("/0", StringComparison.Ordinal)))
             cli.Error.WriteLine("Warning: any client can now forge the address that allow-lists and rate limits see");
+        if (trusted.Removed.Length + peers.Removed.Length > 0) // these can no longer state an allowed address
+            await AccessRuleWait.ForGatewayAsync(cli, ct);
         if (!placement.IsEmpty)
             await WarnAsync(cli, ct);
     }

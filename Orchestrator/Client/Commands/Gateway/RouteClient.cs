@@ -12,6 +12,13 @@ internal static class RouteClient
         ApiQuery.With("/swarmnet/v1/routes", ("service", service), ("diagnose", diagnose ? "true" : null)),
         () => RouteJson.Wire.IReadOnlyListRouteDto, ct);
 
+    /// <param name="subject">the query argument that selects the services</param>
+    /// <param name="index">null for the current state</param>
+    public static Task<PendingNodesDto> ListPendingNodesAsync(
+        this ApiClient api, (string, string?) subject, ulong? index, CancellationToken ct) => api.GetAsync(
+        ApiQuery.With($"{Settings}/pending", subject, ("index", index is { } value ? Numbers.Text(value) : null)),
+        () => RouteJson.Wire.PendingNodesDto, ct);
+
     public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>
         api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
 

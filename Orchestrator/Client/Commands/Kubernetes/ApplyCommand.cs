@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Specs;
 
@@ -22,14 +23,14 @@ internal static class ApplyCommand
         if (!cli.Has(KubectlFlags.Files))
             throw CliException.Usage("no manifests are specified", null, "Use -f FILE, -f FOLDER or -f -.");
         var manifests = KubectlFlags.ReadManifests(cli);
-        var (groups, namespaces) = await DeployRetrier.WithFreshPlanAsync(async () =>
+        var (groups, namespaces, targets) = await DeployRetrier.WithFreshPlanAsync(async () =>
         {
-            var targets = await TargetNamespaces.ReadAsync(cli, manifests, ct);
-            var given = KubectlFlags.ByNamespace(cli, targets.Current, manifests);
-            var applied = given.Select(ns => AppliedNamespace.ForApply(cli, targets, ns.Key, [.. ns])).ToList();
+            var read = await TargetNamespaces.ReadAsync(cli, manifests, ct);
+            var given = KubectlFlags.ByNamespace(cli, read.Current, manifests);
+            var applied = given.Select(ns => AppliedNamespace.ForApply(cli, read, ns.Key, [.. ns])).ToList();
             AppliedNamespace.RejectSharedVolumes(applied, manifests);
-            await AppliedNamespace.DeployAsync(targets, applied, dryRun is not null, ct);
-            return (given, applied);
+            await AppliedNamespace.DeployAsync(read, applied, dryRun is not null, ct);
+            return (given, applied, read);
         });
         foreach (var manifest in manifests)
         {
@@ -39,5 +40,7 @@ internal static class ApplyCommand
                 : namespaces.First(ns => groups[ns.Name].Contains(manifest)).OutcomeOf(name);
             cli.Out.WriteLine($"{name} {outcome}{dryRun}");
         }
+        foreach (var ns in dryRun is null ? namespaces : [])
+            await AccessRuleWait.ForAppliedAsync(targets.In(ns.Name), ct);
     }
 }

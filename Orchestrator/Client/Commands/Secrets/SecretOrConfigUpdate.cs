@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Client.Commands.Gateway;
 
 namespace Orchestrator.Client.Commands.Secrets;
 
@@ -94,12 +95,18 @@ internal static class SecretOrConfigUpdate
             return;
         }
         if (response.Id == before[0].Id)
-        {
             cli.Out.WriteLine($"{name}: version {before[0].Number} already has this data");
-            return;
-        }
+        else
+            await ReportVersionAsync(cli, kind, response.Id, ct);
+        if (kind == SecretOrConfigClient.Secret)
+            await AccessRuleWait.ForSecretAsync(cli, response.Id, ct);
+    }
+
+    private static async Task ReportVersionAsync(Invocation cli, ArgumentKind kind, string id, CancellationToken ct)
+    {
+        var name = cli.Arguments[0];
         var after = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
-        var created = after.FirstOrDefault(version => version.Id == response.Id) ?? after[0];
+        var created = after.FirstOrDefault(version => version.Id == id) ?? after[0];
         cli.Out.WriteLine($"{name}: version {created.Number}" + NamesWithPrefix(", rolling out to ", created.Services));
         foreach (var service in created.Services.Where(service => service.OneShot is not null))
             cli.Error.WriteLine(service.OneShot == OneShotDto.Skipped

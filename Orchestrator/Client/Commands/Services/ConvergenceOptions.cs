@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Convergence;
 
 namespace Orchestrator.Client.Commands.Services;
@@ -20,7 +21,10 @@ internal static class ConvergenceOptions
         var service = await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct);
         await change(cli, service, ct);
         cli.Out.WriteLine(cli.Arguments[0]);
-        return await WatchAsync(cli, service.Id, isRollback, ct);
+        var exitCode = await WatchAsync(cli, service.Id, isRollback, ct);
+        if (exitCode == ExitCode.Ok)
+            await AccessRuleWait.ForServiceAsync(cli, service.Id, ct);
+        return exitCode;
     };
 
     /// <param name="service">id or name</param>

@@ -38,8 +38,10 @@ internal static class ServiceCreate
         var id = await ServiceUpdateCalls.CreateAsync(cli, spec, auth, ct);
         cli.Out.WriteLine(id);
         var exitCode = await ConvergenceOptions.WatchAsync(cli, id, isRollback: false, ct);
-        if (exitCode == ExitCode.Ok)
-            await ServiceUrls.ReportAsync(cli, [spec], id, ct);
+        if (exitCode != ExitCode.Ok)
+            return exitCode;
+        await AccessRuleWait.ForServiceAsync(cli, id, ct);
+        await ServiceUrls.ReportAsync(cli, [spec], id, ct);
         return exitCode;
     }
 }

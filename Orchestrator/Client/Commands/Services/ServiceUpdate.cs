@@ -49,7 +49,10 @@ internal static class ServiceUpdate
         cli.Out.WriteLine(name);
         var exitCode = await ConvergenceOptions.WatchAsync(
             cli, service.Id, rollback, ct, scales: cli.Count("--replicas") is not null);
-        if (exitCode == ExitCode.Ok && !rollback)
+        if (exitCode != ExitCode.Ok)
+            return exitCode;
+        await AccessRuleWait.ForServiceAsync(cli, service.Id, ct);
+        if (!rollback)
             await ServiceUrls.ReportAsync(cli, [service.Spec], service.Id, ct);
         return exitCode;
     }

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.ProjectPaths;
@@ -52,6 +53,7 @@ internal static class StackRollback
             cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), retrier.TimeLeft, ct);
         if (exitCode != ExitCode.Ok)
             return exitCode;
+        await AccessRuleWait.ForStackAsync(cli, stack, ct);
         var uploads = stored.UploadServices();
         await UploadNotices.ReportAsync(cli, uploads, required: stored.Deployment is null ? [.. uploads] : [], ct);
         output.WritePruned(cli.Out);
