@@ -21,4 +21,21 @@ internal sealed class PortInferenceLabTests
         async Task<string> RouteAsync() =>
             (await cluster.RunAsync("route", "ls", "--format", "{{.Port}} {{.Ready}} {{.Status}}")).Succeeded();
     }
+
+    [Test]
+    public async Task A_site_is_not_ready_until_its_domain_leads_to_a_port_that_the_gateway_reaches(
+        [Values("docker", "process")] string runtime)
+    {
+        await using var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 1, runtime);
+        var created = await cluster.RunAsync("service", "create", "--name", "web", "--no-resolve-image", "--update-deadline", "1s",
+            "--domain", "web.test", "--domain-port", "3000", "--domain-tls", "off", "busybox:local", "busybox", "sh", "-c",
+            "busybox httpd -p 127.0.0.1:3000; exec busybox httpd -f -p 0.0.0.0:8080");
+        Assert.That(created.ExitCode, Is.EqualTo(6), created.All);
+        Assert.That(created.All, Does.Contain("listens on 127.0.0.1:3000, 0.0.0.0:8080, but its domain needs 0.0.0.0:3000"));
+        var waiting = (await cluster.Api.TasksAsync("web")).Single();
+
+        (await cluster.RunAsync("service", "update", "--domain-port", "8080", "--update-deadline", "10m", "web")).Succeeded();
+
+        Assert.That((await cluster.Api.WaitRunningAsync("web", 1)).Single().Id, Is.EqualTo(waiting.Id));
+    }
 }

@@ -811,6 +811,26 @@ public sealed class DeploymentOutcomeTests
         Assert.That(_commands.Cluster.NodesOf(_commands.IdOf("web")), Is.Empty);
     }
 
+    [TestCase("", "Failed"), TestCase("swarmnet.ready.tcp: '80'", "Running")]
+    public async Task A_new_site_that_does_not_listen_fails_at_the_deadline_unless_a_probe_decides(string probe, string outcome)
+    {
+        const string Error = "not ready: the task listens on 127.0.0.1:80, but its domain needs 0.0.0.0:80";
+        _starting.Add("web:1");
+        await DeployAsync(Site("web", "web:1", "shop.test=80", $"swarmnet.update-deadline: 1m, {probe}"));
+        Run(10);
+        var id = _commands.IdOf("web");
+        Plane.ChangeTask(
+            Plane.Wanted(id).Single().Key,
+            task => task with { Status = task.Status.WithError(Error, new() { Kind = TaskErrorKind.NotReady }) });
+        Run(50);
+        Assert.That(Outcomes, Is.EqualTo("Running"));
+        Run(20);
+        Assert.That(Outcomes, Is.EqualTo(outcome));
+        var verdict = ServiceVerdict.Of(new(State, Plane.Now, Plane.Ids), State.Service(id)!);
+        Assert.That(verdict.Stage, Is.EqualTo(outcome == "Failed" ? RolloutStage.Failed : RolloutStage.Pending));
+        Assert.That(verdict.Reason, outcome == "Failed" ? Does.EndWith(Error) : Is.Empty);
+    }
+
     private async Task<string> HistoryAsync() => (await _commands.RunAsync("stack history shop")).Out;
 
     private async Task PauseFailedUpdateAsync()

@@ -203,6 +203,61 @@ public sealed class DomainUpdateTests
         Assert.That(_plane.Running(_id).Select(task => task.Addresses.Single().Network), Has.All.EqualTo(_plane.State.IngressNetwork!.Id));
     }
 
+    [TestCase("", "")]
+    [TestCase("http.port=9000", "")]
+    [TestCase("domain=a.test", "detected")]
+    [TestCase("domain=a.test domain.port=80 http.port=9000", "80")]
+    [TestCase("domain=a.test=80,b.test=81,c.test", "80 81 detected")]
+    public void A_task_is_told_the_ports_of_its_domains_alone(string labels, string expected)
+    {
+        Start(labels, OnNetwork);
+        Assert.That(TargetOf(_plane.Running(_id)[0]), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public void A_task_is_told_the_address_that_the_gateway_uses()
+    {
+        _plane.AddNetwork("inner");
+        var inner = _plane.State.Network(new("net-inner"))!;
+        _plane.Apply(Change.Update(inner with { Spec = inner.Spec with { Internal = true } }));
+        Start("domain=a.test=80", spec => spec with
+        {
+            Template = spec.Template with { Networks = [new() { Network = "net-inner" }, new() { Network = "net-back" }] },
+        });
+        var task = _plane.Running(_id)[0];
+        Assert.That(
+            AssignmentBuilder.Of(task, task.Desired, _plane.State).DomainTarget?.Address,
+            Is.EqualTo(task.Addresses.Single(address => address.Network.Value == "net-back").Address));
+    }
+
+    [Test]
+    public void A_corrected_port_reaches_the_tasks_without_replacing_them()
+    {
+        var tasks = Start("domain=a.test domain.port=80", OnNetwork);
+        var before = _plane.State;
+        var view = AssignmentDiff.Between(AssignmentView.Empty, before, Node, _ => false).Next;
+        Update("domain=a.test domain.port=3000");
+        Assert.That(Finish(), Is.EqualTo(tasks));
+        Assert.That(AffectedNodes.Of(before, new StateChange(_plane.State, [new ChangedKey(Table.Services, _id.Value)])), Does.Contain(Node));
+        var delta = AssignmentDiff.Between(view, _plane.State, Node, _ => false);
+        Assert.That(delta.Put.Select(task => task.DomainTarget?.Ports.Single()), Is.EqualTo([3000, 3000]));
+    }
+
+    [TestCase("", ""), TestCase("domain=a.test=80", "80")]
+    public void A_task_of_the_earlier_version_needs_that_versions_port_in_an_update_and_its_rollback(string labels, string expected)
+    {
+        Start(labels, OnNetwork);
+        var old = _plane.Running(_id)[0];
+        Update("domain=a.test=3000", "app:2");
+        Assert.That(TargetOf(old), Is.EqualTo(expected));
+        FailUpdate();
+        Assert.That(_plane.Running(_id).Select(TargetOf), Has.All.EqualTo(expected));
+    }
+
+    private string TargetOf(ServiceTask task) => AssignmentBuilder.Of(task, task.Desired, _plane.State).DomainTarget is { } target
+        ? $"{string.Join(' ', target.Ports)} {(target.UsesDetectedPort ? "detected" : "")}".Trim()
+        : "";
+
     private static ServiceSpec OnNetwork(ServiceSpec spec) =>
         spec with { Template = spec.Template with { Networks = [new NetworkAttachment { Network = "net-back" }] } };
 

@@ -152,7 +152,7 @@ public sealed class SiteUpdateTests
         _plane.UpdateService(_id, spec => WithLabel(spec, GatewayOptions.Port.Label, "81"));
         var change = new StateChange(_plane.State, [new ChangedKey(Table.Services, _id.Value)]);
         Assert.That(AffectedNodes.Of(before, change), Does.Contain(Node));
-        Assert.That(Assignments(view).Put.Single().HttpPorts.Single(), Is.EqualTo(81));
+        Assert.That(Assignments(view).Put.SelectMany(task => task.HttpPorts).Single(), Is.EqualTo(81));
     }
 
     [Test]

@@ -20,12 +20,12 @@ internal sealed class TcpListenersTests
             socket.DualMode = true;
         socket.Bind(new IPEndPoint(address, 0));
         var bound = (IPEndPoint)socket.LocalEndPoint!;
-        Assert.That(TcpListeners.In(""), Does.Not.Contain(bound));
+        Assert.That(EndPoints(), Does.Not.Contain(bound));
 
         socket.Listen();
 
-        Assert.That(TcpListeners.In(""), Does.Contain(bound));
-        Assert.That(ListeningPorts.Satisfy(Environment.ProcessId, ports => ports.Contains((uint)bound.Port)), Is.EqualTo(counts));
+        Assert.That(EndPoints(), Does.Contain(bound));
+        Assert.That(ListeningPorts.Of(Environment.ProcessId).Contains((uint)bound.Port), Is.EqualTo(counts));
     }
 
     [Test]
@@ -35,7 +35,7 @@ internal sealed class TcpListenersTests
         try
         {
             listeners.ForEach(listener => listener.Start());
-            Assert.That(TcpListeners.In(""), Is.SupersetOf(listeners.Select(listener => listener.LocalEndpoint)));
+            Assert.That(EndPoints(), Is.SupersetOf(listeners.Select(listener => listener.LocalEndpoint)));
         }
         finally
         {
@@ -44,5 +44,33 @@ internal sealed class TcpListenersTests
     }
 
     [Test]
-    public void A_process_that_is_gone_listens_on_nothing() => Assert.That(ListeningPorts.Satisfy(int.MaxValue, ports => ports.Count > 0), Is.False);
+    public void A_process_that_is_gone_listens_on_nothing() => Assert.That(ListeningPorts.SocketsOf(int.MaxValue)?.Length, Is.Zero);
+
+    [Test]
+    public void The_IPv6_wildcard_accepts_IPv4_only_in_dual_mode([Values] bool isDual)
+    {
+        using var socket = new Socket(AddressFamily.InterNetworkV6, SocketType.Stream, ProtocolType.Tcp) { DualMode = isDual };
+        socket.Bind(new IPEndPoint(IPAddress.IPv6Any, 0));
+        socket.Listen();
+
+        var listed = TcpListeners.In("")!.Single(one => one.EndPoint.Equals(socket.LocalEndPoint));
+
+        Assert.That(listed.Accepts(IPAddress.Parse("10.0.1.5")), Is.EqualTo(isDual));
+    }
+
+    [TestCase("0100007F:0BB8", "0A", "127.0.0.1:3000")]
+    [TestCase("00000000000000000000000001000000:0050", "0A", "[::1]:80")]
+    [TestCase("0000000000000000FFFF00000501000A:0050", "0A", "[::ffff:10.0.1.5]:80")]
+    [TestCase("0501000A:0050", "01", "")] // a connection
+    public void Without_sock_diag_the_addresses_come_from_the_kernels_table(string local, string state, string expected)
+    {
+        var sockets = ListeningPorts.SocketsIn(
+        [
+            "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode",
+            $"   0: {local} 00000000:0000 {state} 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
+        ]);
+        Assert.That(string.Join(' ', sockets), Is.EqualTo(expected));
+    }
+
+    private static IEnumerable<IPEndPoint> EndPoints() => TcpListeners.In("")!.Select(socket => socket.EndPoint);
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
@@ -28,11 +29,14 @@ internal sealed class TaskStory
     /// <summary>The container accepts connections on its ports.</summary>
     public bool Listens { get; set; } = true;
 
-    /// <summary>Port checks see <see cref="OpenPorts"/> instead of <see cref="Listens"/>.</summary>
+    /// <summary>Port checks see <see cref="OpenPorts"/> and <see cref="OtherSockets"/> instead of <see cref="Listens"/>.</summary>
     public bool ChecksOpenPorts { get; init; }
 
     /// <summary>What a port scan finds.</summary>
     public ImmutableArray<uint> OpenPorts { get; set; } = [];
+
+    /// <summary>Sockets that are bound to another address than 0.0.0.0.</summary>
+    public ImmutableArray<ListeningSocket> OtherSockets { get; set; } = [];
 
     /// <summary>The container has open connections.</summary>
     public bool IsInUse { get; set; }
@@ -152,10 +156,18 @@ internal sealed class TaskStory
         Apply(TaskProgress.ApplySuccess(View, call, call switch
         {
             ScanPorts => Container! with { Listening = OpenPorts },
-            Step.Probe probe => (ChecksOpenPorts ? probe.IsPassedBy(OpenPorts) : Listens) ? Container : null,
+            Step.Probe => Container! with { Sockets = ListSockets() },
             Step.Drain drain => IsUnserved || (IsInUse && !drain.OnlyUnread) ? Container : null,
             _ => Container,
         }));
+    }
+
+    /// <returns>null to pass every check</returns>
+    private ImmutableArray<ListeningSocket>? ListSockets()
+    {
+        if (ChecksOpenPorts)
+            return [.. OpenPorts.Select(port => new ListeningSocket(new(IPAddress.Any, (int)port))), .. OtherSockets];
+        return Listens ? null : [];
     }
 
     private void Apply(TaskAndContainer next)

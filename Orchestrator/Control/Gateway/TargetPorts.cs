@@ -48,21 +48,32 @@ public static class TargetPorts
             .Select(port => (int)port.Target))
         ?? 0;
 
+    /// <summary>The ports to which the spec directs its routes.</summary>
+    public static IEnumerable<int> DeclaredForRoutes(ServiceSpec spec) =>
+        GatewayOptions.Domains.Of(spec).Select(route => route.Port)
+            .Append(HasRouteWithoutPort(spec) ? Declared(spec) : 0).Where(port => port > 0).Distinct();
+
     /// <summary>Every port to which the spec directs the proxy: those of its routes and of the service mesh.</summary>
-    public static ImmutableArray<int> AllDeclared(ServiceSpec spec)
-    {
-        if (!GatewayRules.UsesProxy(spec))
-            return [];
-        var routePorts = GatewayOptions.Domains.Of(spec).Select(route => route.Port)
-            .Append(HasRouteWithoutPort(spec) ? Declared(spec) : 0);
-        return [.. routePorts.Union(MeshPortsOf(spec)).Where(port => port > 0)];
-    }
+    public static ImmutableArray<int> AllDeclared(ServiceSpec spec) => GatewayRules.UsesProxy(spec)
+        ? [.. DeclaredForRoutes(spec).Union(MeshPortsOf(spec).Where(port => port > 0))]
+        : [];
 
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
     public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
     {
         var ports = AllDeclared(service.Spec).Append(LastKnown(state, service, service.TemplateRevision));
         return [.. ports.Union(AuthServers.PortsOf(state, service.Id)).Where(port => port > 0)];
+    }
+
+    /// <returns>null if the task's revision has no domain</returns>
+    public static ServiceSpec? SpecWithDomains(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Service(task.ServiceId) is not { } service)
+            return null;
+        var spec = task.Revision == service.TemplateRevision
+            ? service.Spec
+            : RevisionRouting.SpecOf(state, service.Id, task.Revision);
+        return GatewayOptions.Domains.Of(spec).IsEmpty ? null : spec;
     }
 
     internal static IEnumerable<int> MeshPortsOf(ServiceSpec spec) =>

@@ -65,6 +65,29 @@ internal sealed class CrashLoops(
                 + "because it may still be preparing its data");
     }
 
+    /// <summary>A task that does not listen for its domain does not crash either, and keeps running after the deadline.
+    /// The time counts from its last change, as above.</summary>
+    /// <returns>null if the service has no such task</returns>
+    public RolloutStatus? StatusOfUnreachable(ServiceRollout rollout)
+    {
+        var spec = rollout.Service.Spec;
+        if (rollout.Service.UpdateStatus is { IsInProgress: true } // an update has its own deadline
+            || !GatewayOptions.Domains.IsSet(spec) || ProbeOptions.DelaysReadiness(spec.Labels)
+            || rollout.UpToDateTasks.Find(AwaitsListener) is not { } waiting)
+            return null;
+        var start = waiting.Meta.UpdatedAt > deploymentStart ? waiting.Meta.UpdatedAt : deploymentStart;
+        var deadline = start + ServiceOptions.UpdateDeadline.Of(spec);
+        return StatusByDeadline(waiting, deadline, deadline > context.Now
+            ? ""
+            : $"task {waiting.Id} has missed its --update-deadline: {waiting.Status.Error}");
+
+        static bool AwaitsListener(ServiceTask task) => task.Status is
+        {
+            State: TaskState.Starting,
+            Details: { Kind: TaskErrorKind.NotReady, Container.Length: 0, IsInStartGrace: false },
+        };
+    }
+
     /// <returns>null unless the service has failed by a crash loop whose last task had been ready</returns>
     public RolloutStatus? LoopAfterReadiness(ServiceRollout rollout) =>
         WorstTaskOf(rollout) is { Status.Restarts: 0 } task && CrashesOf(task) >= Restarts.CrashLoop

@@ -77,7 +77,7 @@ public static class DeploymentProgress
         var status = rollout.Decide();
         if (status is { Stage: RolloutStage.Pending, Detail: not RolloutDetail.Monitoring }
             && (crashLoops.StatusOf(rollout) ?? crashLoops.StatusOfUnhealthy(rollout)
-                ?? crashLoops.StatusOfSparedStart(rollout)) is { } crashes)
+                ?? crashLoops.StatusOfSparedStart(rollout) ?? crashLoops.StatusOfUnreachable(rollout)) is { } crashes)
             return crashes with { RequeueAt = status.RequeueAt ?? crashes.RequeueAt };
         // HTTP routes that move here from another service must be cut over before this service counts as ready.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty

@@ -20,6 +20,7 @@ public static class ServiceVerdict
             || service.UpdateStatus is { IsInProgress: true })
             return status;
         var crashLoops = new CrashLoops(context, [rollout], changedAt);
-        return crashLoops.LoopAfterReadiness(rollout) ?? crashLoops.StatusOfSparedStart(rollout) ?? status;
+        return crashLoops.LoopAfterReadiness(rollout) ?? crashLoops.StatusOfSparedStart(rollout)
+            ?? crashLoops.StatusOfUnreachable(rollout) ?? status;
     }
 }

@@ -57,6 +57,7 @@ internal static class AffectedNodes
     private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } next
         && (DetectionDiffers(old, next, old.TemplateRevision) || DetectionDiffers(old, next, next.TemplateRevision)
+            || !TargetPorts.DeclaredForRoutes(old.Spec).SequenceEqual(TargetPorts.DeclaredForRoutes(next.Spec))
             || (old.Revision != next.Revision && after.TasksOf(id).Values.Any(AwaitsPort)));
 
     private static bool AwaitsPort(ServiceTask task) => !PredecessorPorts.AwaitedBy(task).IsEmpty;

@@ -71,6 +71,7 @@ internal static class AssignmentBuilder
                     ? PortDetection.Observed
                     : PortDetectionInputs.ModeOf(state, task),
             PredecessorPorts = PredecessorPorts.AwaitedBy(task),
+            DomainTarget = PortDetectionInputs.TargetOf(state, task),
             PeerPorts = PeerPorts.Of(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
             HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(service), // old tasks stay up

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
-using Orchestrator.Core.Transport;
 using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
@@ -30,17 +30,24 @@ internal static class ListeningPorts
     /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
     private static readonly ImmutableArray<string> Open = [Established, SynReceived, CloseWait, .. Closing];
 
-    /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
-    public static bool Satisfy(int pid, Func<IReadOnlyCollection<uint>, bool> check) =>
-        FindListening(pid) is not { } listening || check(listening);
+    /// <returns>empty if the process has exited; null if this daemon lacks permission to check</returns>
+    public static ImmutableArray<ListeningSocket>? SocketsOf(int pid)
+    {
+        if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)
+            return [.. listeners];
+        return ReadTable(pid) is { } table ? [.. SocketsIn(table)] : null;
+    }
 
     /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
-    public static IEnumerable<uint> Of(int pid) => FindListening(pid) ?? [];
+    public static IEnumerable<uint> Of(int pid) => BeyondLoopback(SocketsOf(pid) ?? []);
+
+    public static IEnumerable<uint> BeyondLoopback(IEnumerable<ListeningSocket> sockets) =>
+        sockets.Where(socket => !socket.IsLoopback).Select(socket => socket.Port).Distinct();
 
     /// <summary>Only connections to a listener count, and it is much cheaper to find that there is none.</summary>
     /// <returns>empty if the process has exited or does not listen, or if this daemon lacks permission</returns>
     public static IReadOnlyCollection<string> TableOf(int pid) =>
-        TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners && listeners.TrueForAll(one => IsLoopback(one.Address))
+        TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners && listeners.TrueForAll(one => one.IsLoopback)
             ? []
             : ReadTable(pid) ?? [];
 
@@ -65,14 +72,20 @@ internal static class ListeningPorts
     public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) =>
         PortsOf(table, (state, _) => state == Listening);
 
-    private static HashSet<uint>? FindListening(int pid)
+    /// <summary>The table does not show which sockets are IPv6-only, so none counts as such.</summary>
+    public static IEnumerable<ListeningSocket> SocketsIn(IEnumerable<string> table)
     {
-        if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)
-            return [.. listeners.Where(socket => !IsLoopback(socket.Address)).Select(socket => (uint)socket.Port)];
-        return ReadTable(pid) is { } table ? [.. ListeningIn(table)] : null;
+        foreach (var line in table)
+        {
+            if (line.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries)
+                is not [_, var address, var port, _, _, Listening, ..])
+                continue;
+            // The kernel reverses the bytes of each 32-bit word.
+            byte[] bytes = [.. Convert.FromHexString(address).Chunk(4).SelectMany(Enumerable.Reverse)];
+            yield return new(
+                new(new IPAddress(bytes), int.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture)));
+        }
     }
-
-    private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Unmap(address));
 
     /// <summary>Matches ::1 and 127.x.x.x, in the kernel's reversed byte order.</summary>
     private static bool IsLoopback(string address) =>

@@ -9,7 +9,8 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <remarks>The task's <see cref="PortDetection"/> mode decides whether it stays Starting until that port is known:
 /// Observed: no. The service declares its ports, so detection only diagnoses a wrong one.
 /// Reported: yes, until it listens on any port, but at most for <see cref="MaxPortWait"/>.
-/// Required: yes, until it listens on exactly one port, because it replaces a task in an update.</remarks>
+/// Required: yes, until it listens on exactly one port, because it replaces a task in an update.
+/// Reported counts as Required if the task needs a <see cref="DomainListener"/>, and no route states a port.</remarks>
 internal static class PortDetector
 {
     private static readonly TimeSpan MaxPortWait = TimeSpan.FromSeconds(10);
@@ -36,7 +37,7 @@ internal static class PortDetector
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
         };
         var becomesRunning = status.State == TaskState.Running && previous.State < TaskState.Running;
-        return becomesRunning && exposed == 0 && AwaitsPort(task, listening, task.AgeOf(inspected.Container, now))
+        return becomesRunning && exposed == 0 && AwaitsPort(task, inspected.Container, listening, now)
             ? KeepStarting(status, previous, listening)
             : status;
     }
@@ -59,13 +60,19 @@ internal static class PortDetector
             : ports;
     }
 
-    private static bool AwaitsPort(TaskRecord task, ImmutableArray<int> listening, TimeSpan age) =>
-        task.Assignment.PortDetection switch
+    private static bool AwaitsPort(
+        TaskRecord task, ContainerObservation running, ImmutableArray<int> listening, DateTimeOffset now)
+    {
+        var age = task.AgeOf(running, now);
+        var hasNoOtherPort = task.Assignment.DomainTarget is { Ports.IsEmpty: true }
+            && DomainListener.RequiredOf(task, running) is not null;
+        return task.Assignment.PortDetection switch
         {
             PortDetection.Observed => false,
-            PortDetection.Required => listening.Length != 1,
+            var mode when mode == PortDetection.Required || hasNoOtherPort => listening.Length != 1,
             _ => listening.IsEmpty && age >= TimeSpan.Zero && age < MaxPortWait,
         };
+    }
 
     private static TaskStatus KeepStarting(TaskStatus status, TaskStatus previous, ImmutableArray<int> listening) =>
         status with
@@ -74,10 +81,11 @@ internal static class PortDetector
             Timestamp = previous.Timestamp,
             Message = "waiting for the task to listen on one port for its domains",
             Error = listening.IsEmpty ? status.Error : DetectedPorts.Ambiguity(listening),
-            StoredDetails = listening.IsEmpty ? status.StoredDetails : null,
+            StoredDetails = listening.IsEmpty ? status.StoredDetails : new() { Kind = TaskErrorKind.NotReady },
         };
 
-    private static int ExposedPort(ContainerObservation container)
+    /// <inheritdoc cref="DetectedPorts.Exposed"/>
+    public static int ExposedPort(ContainerObservation container)
     {
         if (container.Exposed is [var only])
             return (int)only;

@@ -269,6 +269,12 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>TCP ports that accept external connections; set only by the agent's port scan.</summary>
     public ImmutableArray<uint> Listening { get; init; } = [];
 
+    /// <summary>Set only by the agent's port check, unless the daemon lacks the permission to list them.</summary>
+    public ImmutableArray<ListeningSocket>? Sockets { get; init; }
+
+    /// <summary>The engine's name of the OCI runtime. Empty for a process, and in a listing.</summary>
+    public string Runtime { get; init; } = "";
+
     /// <summary>The peer addresses of proxied requests. Set only in the result of a connection drain.</summary>
     public ImmutableArray<string> Requests { get; init; } = [];
 

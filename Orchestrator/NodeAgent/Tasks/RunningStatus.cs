@@ -76,6 +76,8 @@ internal readonly struct RunningStatus(
             return "waiting for the readiness probe";
         if (portCheck is null)
             return "waiting for the health check";
+        if (portCheck.Ports.IsEmpty)
+            return "waiting for the task to listen for its domain";
         return "waiting for the task to listen on port "
             + string.Join(portCheck.AnyPortSuffices ? " or " : ", ", portCheck.Ports);
     }
@@ -88,6 +90,8 @@ internal readonly struct RunningStatus(
             return task.ReadinessError;
         if (portCheck is null || !StartupPortCheck.IsOverdue(task, portCheck))
             return null;
+        if (portCheck.Domain is { } listener && !listener.IsAmong(observed.Sockets))
+            return listener.DescribeMismatch(observed.Sockets);
         var isRequired = portCheck.Ports.Select(port => (int)port).Intersect(task.Assignment.PredecessorPorts).Any();
         return $"the task does not listen on port {string.Join(", ", portCheck.Ports)}, or only on localhost"
             + (isRequired ? ". If this version should not, unpublish the port or add a health check" : "");

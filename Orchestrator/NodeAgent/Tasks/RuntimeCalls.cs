@@ -40,14 +40,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <summary>Runs before a task's containers are removed, without counting towards the concurrency limit.</summary>
     public Func<TaskId, CancellationToken, Task> BeforeRemoval { get; init; } = (_, _) => Task.CompletedTask;
 
-    /// <summary>Returns the container after an inspection, a preparation, a start or a port scan. A port check returns
-    /// it only if it listens, and a drain only if it has connections to wait for. Other calls return null.</summary>
+    /// <summary>Returns the container after an inspection, a preparation, a start, a port check or a port scan. A
+    /// drain returns it only if it has connections to wait for. Other calls return null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
     public async Task<ContainerObservation?> ExecuteAsync(TaskRecord task, Step.Call call, CancellationToken ct) =>
         call switch
         {
             Step.Locate => await LocateAsync(task, ct),
-            Step.Probe probe => ListeningPorts.Satisfy(probe.Container.Pid, probe.IsPassedBy) ? probe.Container : null,
+            Step.Probe probe => probe.Container with { Sockets = ListeningPorts.SocketsOf(probe.Container.Pid) },
             ScanPorts scan => scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] },
             Step.Drain drain => FindOpenConnections(drain),
             _ => await ExecuteThrottledAsync(task, call, ct),

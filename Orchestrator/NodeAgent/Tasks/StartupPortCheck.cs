@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 internal static class StartupPortCheck
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway, unless
-    /// it has <see cref="RequiredPorts"/>.</summary>
+    /// it has <see cref="RequiredPorts"/> or needs a <see cref="DomainListener"/>.</summary>
     private static readonly TimeSpan ListenTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The listen timeout for exposed ports: an image may expose ports that are never used.</summary>
@@ -21,6 +21,7 @@ internal static class StartupPortCheck
 
     private static readonly TimeSpan SocketPollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ScaleFromZeroPollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(1);
 
     /// <returns>the check to run; null if the task needs none now</returns>
     public static Step.Probe? For(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
@@ -33,11 +34,13 @@ internal static class StartupPortCheck
         if (awaitsUserCheck)
             return null;
         var (check, required) = (ChoosePorts(task, running, now), RequiredPorts(task, running));
-        if (required.IsEmpty)
-            return check;
-        return check is null
-            ? new(running, required, now) { AnyPortSuffices = true }
-            : check with { AlsoOneOf = required };
+        if (!required.IsEmpty)
+            check = check is null
+                ? new(running, required, now) { AnyPortSuffices = true }
+                : check with { AlsoOneOf = required };
+        return DomainListener.RequiredOf(task, running) is { } listener
+            ? (check ?? new(running, [], now)) with { Domain = listener }
+            : check;
     }
 
     /// <summary>The task must listen on one of these, however long that takes: its predecessor in an update served
@@ -45,7 +48,7 @@ internal static class StartupPortCheck
     private static ImmutableArray<uint> RequiredPorts(TaskRecord task, ContainerObservation running)
     {
         var earlier = task.Assignment.PredecessorPorts;
-        return earlier.IsEmpty || HasUserCheck(task, running)
+        return earlier.IsEmpty || HasUserCheck(task, running) || ContainerRuntimes.IsSandbox(running.Runtime)
             ? []
             : [.. PortsWithTraffic(task, running).Distinct().Where(port => earlier.Contains((int)port))];
     }
@@ -64,7 +67,9 @@ internal static class StartupPortCheck
         // After a passed health check or probe, or the timeout, only minReadySeconds still requires the HTTP ports.
         var age = task.AgeOf(running, now);
         if (HasUserCheck(task, running) || age >= ListenTimeout)
-            return task.Assignment.MinReady is null ? null : AllOf(PortDetector.ExpectedPorts(task, running));
+            return task.Assignment.MinReady is null || !ContainerRuntimes.ShowsSockets(running.Runtime)
+                ? null
+                : AllOf(PortDetector.ExpectedPorts(task, running));
         if (AllOf(PortsWithTraffic(task, running)) is { } check)
             return check;
         // No port is known to get traffic, so wait briefly for any port that the image exposes.
@@ -110,13 +115,13 @@ internal static class StartupPortCheck
     private static bool HasReadinessProbe(TaskRecord task) =>
         ProbeOptions.DelaysReadiness(task.Assignment.ServiceLabels);
 
-    /// <summary>Polls at a tenth of the container's age, because most programs listen soon. The interval is capped for
-    /// a service that scales to zero, because requests may be waiting for the task.</summary>
+    /// <summary>Polls at a tenth of the container's age, because most programs listen soon. The interval is shorter
+    /// for a service that scales to zero, because requests may be waiting for the task.</summary>
     public static TimeSpan Interval(TaskRecord task, ContainerObservation running, DateTimeOffset now)
     {
         var ticks = task.AgeOf(running, now).Ticks / 10;
         return TimeSpan.FromTicks(ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels)
             ? Math.Clamp(ticks, ScaleFromZeroPollInterval.Ticks, SocketPollInterval.Ticks)
-            : Math.Max(ticks, SocketPollInterval.Ticks));
+            : Math.Clamp(ticks, SocketPollInterval.Ticks, MaxPollInterval.Ticks));
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
 
@@ -40,9 +41,15 @@ public abstract record Step
         /// <summary>Unless this is empty, the container must also listen on one of these ports.</summary>
         public ImmutableArray<uint> AlsoOneOf { get; init; } = [];
 
-        public bool IsPassedBy(IReadOnlyCollection<uint> listening) =>
-            (AnyPortSuffices ? Ports.Any(listening.Contains) : Ports.All(listening.Contains))
-            && (AlsoOneOf.IsEmpty || AlsoOneOf.Any(listening.Contains));
+        /// <summary>Unless this is null, the container must also have this listener.</summary>
+        public DomainListener? Domain { get; init; }
+
+        public bool IsPassedBy(ImmutableArray<ListeningSocket> sockets)
+        {
+            var listening = ListeningPorts.BeyondLoopback(sockets).ToHashSet();
+            return (AnyPortSuffices ? Ports.Any(listening.Contains) : Ports.All(listening.Contains))
+                && (AlsoOneOf.IsEmpty || AlsoOneOf.Any(listening.Contains)) && Domain?.IsAmong(sockets) != false;
+        }
     }
 
     /// <summary>One poll of a <see cref="ConnectionDrain"/>: checks for inbound connections, and closes none.</summary>
@@ -135,6 +142,9 @@ public abstract record InspectResult
         public bool IsListening => CheckResult;
 
         public bool HasConnections => CheckResult;
+
+        /// <summary>The sockets that the last port check has found.</summary>
+        public ImmutableArray<ListeningSocket> Sockets { get; init; } = [];
 
         /// <summary>The remote addresses of the proxied requests that the last connection check has found.</summary>
         public ImmutableArray<string> Requests { get; init; } = [];

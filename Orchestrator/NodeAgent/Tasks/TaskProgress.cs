@@ -72,15 +72,23 @@ public static class TaskProgress
         call switch
         {
             ScanPorts scan => PortScanner.WithScanResult(prior, scan, result?.Listening ?? []),
-            Step.Probe portCheck => AfterPortCheck(prior, portCheck.At, isListening: result is not null),
+            Step.Probe portCheck => AfterPortCheck(prior, portCheck, result?.Sockets),
             Step.Drain drain => AfterDrainCheck(prior, drain, inUse: result), // null if no connection remains
             _ => AfterContainerCall(WithMessage(WithoutBackoff(prior.Task, call), call, result), call, result),
         };
 
-    private static TaskAndContainer AfterPortCheck(TaskAndContainer prior, DateTimeOffset at, bool isListening) =>
-        prior.Observed is InspectResult.Present present
-            ? prior with { Observed = present with { CheckedAt = at, CheckResult = isListening } }
+    /// <param name="sockets">null if they cannot be listed, which passes the check</param>
+    private static TaskAndContainer AfterPortCheck(
+        TaskAndContainer prior, Step.Probe check, ImmutableArray<ListeningSocket>? sockets)
+    {
+        var isPassed = sockets is not { } listed || check.IsPassedBy(listed);
+        return prior.Observed is InspectResult.Present present
+            ? prior with
+            {
+                Observed = present with { CheckedAt = check.At, CheckResult = isPassed, Sockets = sockets ?? [] },
+            }
             : prior;
+    }
 
     private static TaskAndContainer AfterDrainCheck(
         TaskAndContainer prior, Step.Drain drain, ContainerObservation? inUse) => prior with

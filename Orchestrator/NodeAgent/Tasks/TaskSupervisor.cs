@@ -25,8 +25,9 @@ internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present o
         if (lacksDetails && NeedsDetails())
             return TaskStepper.Inspect(task);
         var portCheck = StartupPortCheck.For(task, observed, now);
-        if (portCheck is not null && observed.CheckedAt is null)
-            return portCheck; // check once before reporting that the task waits
+        // Check before reporting that the task waits: at first, and whenever less is required than at the last check.
+        if (portCheck is not null && (observed.CheckedAt is null || portCheck.IsPassedBy(observed.Sockets)))
+            return portCheck;
         return ReportIfChanged(portCheck);
     }
 

@@ -14,11 +14,22 @@ public static class ContainerRuntimes
             ? []
             : spec.ContainerViews().Select(IsolationOptions.Runtime.Of).Where(name => name.Length > 0).Distinct();
 
-    /// <summary>gVisor and Kata Containers cannot join the namespaces of a pod's pause container under Docker. An
-    /// engine does not report what kind a runtime is, so they are recognized by the names of their programs.</summary>
+    /// <summary>gVisor and Kata Containers cannot join the namespaces of a pod's pause container under Docker.
+    /// </summary>
     /// <returns>null if the spec has one container, or no such runtime</returns>
-    public static string? SandboxInPod(ServiceSpec spec) => !spec.Template.PodContainers().Any() ? null : Of(spec)
-        .FirstOrDefault(name => name.Split('.', '-', '_').Any(word => word is "runsc" or "gvisor" or "kata"));
+    public static string? SandboxInPod(ServiceSpec spec) =>
+        spec.Template.PodContainers().Any() ? Of(spec).FirstOrDefault(IsSandbox) : null;
+
+    /// <summary>An engine does not report what kind a runtime is, so gVisor and Kata Containers are recognized by the
+    /// names of their programs.</summary>
+    public static bool IsSandbox(string name) =>
+        name.Split('.', '-', '_').Any(word => word is "runsc" or "gvisor" or "kata");
+
+    /// <summary>Whether the host's kernel is known to have the containers' sockets. Any other runtime may be a sandbox
+    /// with its own network stack.</summary>
+    /// <param name="name">empty for a task that runs as a process</param>
+    public static bool ShowsSockets(string name) =>
+        name is "" or "runc" or "io.containerd.runc.v2" or "crun" or "youki" or "nvidia" or "sysbox-runc";
 
     public static bool HasRuntime(this Node node, string name) =>
         node.Description.Plugins.Contains($"{PluginType}/{name}");

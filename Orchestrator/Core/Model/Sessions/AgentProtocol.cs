@@ -228,6 +228,10 @@ public sealed record Assignment
     /// <summary>A task without a health check must listen on one of these, if any of them still gets traffic.</summary>
     [Key(38)] public ImmutableArray<int> PredecessorPorts { get; init; } = [];
 
+    /// <summary>A task without a health check must listen there. Null without a domain. It can change while the task
+    /// runs.</summary>
+    [Key(39)] public DomainTarget? DomainTarget { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

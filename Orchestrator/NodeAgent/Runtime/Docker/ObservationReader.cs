@@ -41,6 +41,7 @@ internal static class ObservationReader
             ],
             Claim = containerState == ContainerState.Created ? ClaimBeforeStart(details) : ClaimOf(details),
             NewMounts = NewMountLabel.Read(details),
+            Runtime = details.HostConfig?.Runtime ?? "",
             Hostname = details.Config?.Hostname ?? "",
             Tty = details.Config?.Tty ?? false,
             LogFiles = JsonLogFiles.Of(details),
