@@ -240,7 +240,7 @@ internal sealed class OverlayTests(string runtime)
         var tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
         await Eventually.Get("the reason", () => ErrorOfAsync(tasks[0]),
-            error => error == "not ready: GET http://localhost:80/: no response within 3s");
+            error => error == "not ready: GET http://localhost:80: no response within 3s");
         await AnsweredByAsync(tasks[1]);
         SignalAll(tasks[0].Pid, "CONT");
         await AnsweredByAsync(tasks[0], tasks[1]);
@@ -250,7 +250,7 @@ internal sealed class OverlayTests(string runtime)
         tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
         await Eventually.Get("the end", () => ErrorOfAsync(tasks[0]),
-            error => error == "liveness probe failed: GET http://localhost:80/: no response within 3s");
+            error => error == "liveness probe failed: GET http://localhost:80: no response within 3s");
         var next = await Eventually.Get("another in its place", () => _cluster.Api.RunningAsync("probed"),
             running => running.Length == 2 && running.All(task => task.Id != tasks[0].Id));
         await AnsweredByAsync([.. next]);

@@ -13,7 +13,7 @@ internal sealed class ProbeRunnerTests
 {
     [TestCase("200 OK", "")]
     [TestCase("302 Found", "")]
-    [TestCase("503 Not Yet", "GET http://localhost:PORT/healthz: 503 Not Yet")]
+    [TestCase("503 Not Yet", "GET http://localhost:PORT: 503 Not Yet")]
     public async Task The_http_status_decides_the_probe_result(string status, string expected)
     {
         using var listener = Listen(out var port);
@@ -30,7 +30,7 @@ internal sealed class ProbeRunnerTests
         using var listener = Listen(out var port);
         var responding = RespondAsync(listener, "403 Forbidden");
         Assert.That(await AskAsync(ProbeKind.Http, $"http://localhost:{port}/healthz?token=hunter2"),
-            Is.EqualTo($"GET http://localhost:{port}/healthz: 403 Forbidden"));
+            Is.EqualTo($"GET http://localhost:{port}: 403 Forbidden"));
         Assert.That(await responding, Does.StartWith("GET /healthz?token=hunter2 "));
     }
 
@@ -40,10 +40,10 @@ internal sealed class ProbeRunnerTests
         using var listener = Listen(out var port);
         Assert.That(await AskAsync(ProbeKind.Tcp, $"{port}"), Is.Empty);
         Assert.That(await AskAsync(ProbeKind.Http, $"http://localhost:{port}/", patience: 300),
-            Is.EqualTo($"GET http://localhost:{port}/: no response within 300ms"));
+            Is.EqualTo($"GET http://localhost:{port}: no response within 300ms"));
     }
 
-    [TestCase(ProbeKind.Http, "http://localhost:PORT/", "GET http://localhost:PORT/: Connection refused")]
+    [TestCase(ProbeKind.Http, "http://localhost:PORT/", "GET http://localhost:PORT: Connection refused")]
     [TestCase(ProbeKind.Tcp, "PORT", "port PORT: Connection refused")]
     public async Task A_probe_of_a_closed_port_fails(ProbeKind way, string target, string expected)
     {

@@ -66,7 +66,8 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
         using var deadline = new Deadline(timeout, clock, ct);
         var target = probe.Kind switch
         {
-            ProbeKind.Http => $"GET {probe.Target.Split('?')[0]}", // viewers read this, and a query may have a token
+            // Viewers read this, and the path or the query may have a token.
+            ProbeKind.Http => $"GET {string.Join('/', probe.Target.Split('/', '?').Take(3))}",
             ProbeKind.Grpc => $"gRPC {probe.Target}",
             _ => $"port {probe.Target}",
         };

@@ -43,12 +43,17 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
         (Config.Spec.Data ?? default).Span.SequenceEqual((request.Data ?? default).Span);
 
     /// <summary>Checks that the content matches the origin label, because managers authorize writes by label.</summary>
-    /// <exception cref="ComposeException">the config was changed by hand</exception>
+    /// <exception cref="ComposeException">the config was changed by hand, or its data is hidden</exception>
     public Manifest Read() =>
-        ManifestReader.Read([new ManifestFile(Source, (Config.Spec.Data ?? default).ToArray())]) is [var only]
+        ManifestReader.Read([new ManifestFile(Source, Data.ToArray())]) is [var only]
             && KubeName.Of(only).Origin == Origin
             ? only
-            : throw new ComposeException([new(new(Source, 0), $"config {Config.Spec.Name} has other objects", true)]);
+            : throw Invalid($"config {Config.Spec.Name} has other objects");
+
+    private ReadOnlyMemory<byte> Data =>
+        Config.Spec.Data ?? throw Invalid("it has hidden values, and reading them needs the permission update service");
+
+    private ComposeException Invalid(string text) => new([new(new(Source, 0), text, true)]);
 
     /// <summary>The hash distinguishes names that are truncated or have characters replaced.</summary>
     private static string NameOf(string origin)

@@ -42,7 +42,9 @@ internal sealed record InspectSocket(Action<string> Refused)
     }
 
     /// <summary>A log shipper requests every log. It is refused only the output of commands, as intended.</summary>
-    private static bool IsForLog(HttpContext http) => http.RequiredPermission()?.Kind is "log" or "container-log";
+    private static bool IsForLog(HttpContext http) =>
+        http.RequiredPermission()?.Kind is "log" or "container-log"
+        && !http.Request.Path.StartsWithSegments("/swarmnet");
 
     private static string? RouteOf(HttpContext http) => (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText;
 }

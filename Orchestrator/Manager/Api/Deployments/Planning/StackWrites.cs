@@ -5,6 +5,7 @@ using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.ServiceNames;
+using Orchestrator.Manager.Api.Services.Specs;
 using static Orchestrator.Manager.Api.Deployments.ObjectWrite;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
@@ -247,7 +248,7 @@ internal sealed class StackWrites
             if (parked.TryGetValue(change.Name, out var domains))
             {
                 var labels = change.Stored!.Spec.Labels.SetItem(GatewayOptions.Domains.Label, domains);
-                var spec = change.Current! with { Labels = labels };
+                var spec = ServiceSpecMapper.ToDto(_changes.State.ScaledSpecOf(change.Stored)) with { Labels = labels };
                 Add(new(new UpdateService(spec, IsDeployment: false, IsForced: false), Caller, change.Name));
             }
             // The caller must not learn whether credentials equal the stored ones.
