@@ -27,6 +27,7 @@ public sealed class AccessRuleWaitTests
     private static IEnumerable<string[]> Commands =>
     [
         [Narrow, ""],
+        ["service update -q --domain-rm shop.test --label-rm swarmnet.domain.basic-auth --label-rm swarmnet.domain.compress shop_web", ""],
         ["service update -q --allow-from-add shop_web shop_db", ""],
         ["service create -q --no-resolve-image --replicas 0 --name wiki --domain wiki.test --domain-basic-auth users wiki", ""],
         ["service rollback -q shop_web", ""],

@@ -97,7 +97,7 @@ public sealed class PlainOverlayTests
     [TestCase("wg wg plain", "h3", "h3", "h1, h2, h3")]
     [TestCase("wg allow", "h2", "h2", "h1")]
     [TestCase("wg,allow plain", "h2", "h2", "h2")]
-    [TestCase("plain plain", "h1, h2", "h1, h2", "h1, h2")]
+    [TestCase("plain plain", "h2", "h1, h2", "h1, h2")]
     [TestCase("allow allow wg", "h3", "h1, h2", "h3")]
     public void A_problem_names_the_nodes_that_are_cut_off(string nodes, string cutOff, string lacking, string objectors)
     {
@@ -150,7 +150,13 @@ public sealed class PlainOverlayTests
         var web = plane.AddNetworkedService("web", networks: "app");
         plane.Scale(web, 1);
         plane.Settle();
-        Assert.That(plane.Wanted(web).Single().Status.Error, Does.Contain("overlay traffic stopped for lack of WireGuard on 2 nodes"));
+        Assert.That(plane.Wanted(web).Single().NodeId?.Value, Is.EqualTo("h1"), "one node remains usable");
+        plane.Scale(web, 0);
+        plane.ChangeNode("h1", node => node with { Spec = node.Spec with { Availability = Availability.Pause } });
+        plane.Settle();
+        plane.Scale(web, 1);
+        plane.Settle();
+        Assert.That(plane.Wanted(web).Single().Status.Error, Does.Contain("overlay traffic stopped for lack of WireGuard on 1 node"));
     }
 
     [TestCase("wg plain", OlderState.OfVersion06, false)]

@@ -78,6 +78,16 @@ public sealed class DroppedRuleTests
     }
 
     [Test]
+    public async Task A_new_service_with_another_host_is_a_rename_only_if_it_runs_the_same_program()
+    {
+        await DeployAndUpdateAsync(Site, Login);
+        Assert.That(
+            await _cluster.RefusedAsync(Conflict, Deploy, File("frontend", "domain=other.test", image: "web:2")),
+            Does.Contain("would take over from shop_web"));
+        await _cluster.OkAsync(Deploy, File("frontend", "domain=other.test", image: "blog:1"));
+    }
+
+    [Test]
     public async Task A_rollback_of_a_rename_is_refused_too()
     {
         await _cluster.OkAsync(Deploy, File("frontend", Site));
@@ -94,7 +104,6 @@ public sealed class DroppedRuleTests
     [TestCase(Users, "--domain-compress", "frontend", Site, Description = "they remove their own rule")]
     [TestCase(Users, "--label-rm swarmnet.domain.basic-auth", "frontend", Site, Description = "nothing was narrowed")]
     [TestCase(Site, Login, "web", "", Description = "they remove the domain")]
-    [TestCase(Site, Login, "frontend", "domain=other.test", Description = "they remove the service")]
     [TestCase("domain=shop.test,admin.test", "--domain-option-add 'admin.test basic-auth=users'", "frontend", Site)]
     public async Task A_deployment_that_exposes_nothing_against_the_files_is_accepted(
         string before, string flags, string name, string labels)

@@ -100,7 +100,7 @@ public static class TargetPorts
             return service?.FormerRoutes is null ? PortDetection.None : PortDetection.Reported;
         if (!NeedsDetection(service.Spec))
             return PortDetection.Observed;
-        // A rollback does not require a port, because it must also restore tasks whose port was always ambiguous.
+        // Outside an update, a task requires a port only if none of its domains states one.
         var isUpdating = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
     }

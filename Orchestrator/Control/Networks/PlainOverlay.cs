@@ -60,7 +60,8 @@ public static class PlainOverlay
             return [];
         ImmutableArray<Node> lacking = [.. nodes.Where(node => !HasWireGuard(node))];
         ImmutableArray<Node> objectors = [.. nodes.Where(Objects)];
-        return objectors.Length < lacking.Length ? objectors : lacking;
+        var outside = objectors.Length < lacking.Length ? objectors : lacking;
+        return outside.Length == nodes.Length ? outside[1..] : outside; // tasks on one node still reach each other
     }
 
     /// <summary>Describes plain traffic that some node has not allowed. Unless the cluster <see cref="IsExempt"/>, that

@@ -43,8 +43,9 @@ public static class DroppedRules
                 var rules = isRename
                     ? old.Spec
                     : RouteLabels.WithOption(old.Spec, NetworkPolicyOptions.AllowFrom, text: null);
-                return ManualRules.AreMissingIn(
-                    old with { Spec = rules }, RouteLabels.WithRoutes(next.Spec, taken), isRollback);
+                // A rename may change the host too, and the same program must not become public under the new one.
+                var spec = isRename && taken.Count == 0 ? next.Spec : RouteLabels.WithRoutes(next.Spec, taken);
+                return ManualRules.AreMissingIn(old with { Spec = rules }, spec, isRollback);
             }
         }
     }

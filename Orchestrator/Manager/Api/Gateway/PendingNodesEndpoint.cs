@@ -19,7 +19,7 @@ internal sealed class PendingNodesEndpoint(ApiContext context)
         var manager = context.RequireManager(http);
         var state = manager.State;
         var index = http.Number("index", "index") ?? state.Index;
-        var enforcing = EnforcingNodes(state, [.. ServicesOf(state, http).Select(service => service.Spec)]);
+        var enforcing = EnforcingNodes(state, [.. ServicesOf(state, http)]);
         IReadOnlyList<NodeId> behind = [];
         if (enforcing.Count > 0 && manager.Leader is { } leader)
             behind = await leader.NodesBehindAsync(index, http.RequestAborted)
@@ -49,12 +49,18 @@ internal sealed class PendingNodesEndpoint(ApiContext context)
 
     /// <summary>Every node enforces lists of callers, but only the gateway's nodes enforce the rules of domains.
     /// </summary>
-    private static List<Node> EnforcingNodes(StateSnapshot state, List<ServiceSpec> specs)
+    private static List<Node> EnforcingNodes(StateSnapshot state, List<Service> services)
     {
-        if (specs.Exists(spec => NetworkPolicyOptions.AllowFrom.IsSet(spec)))
+        if (services.Exists(service => NetworkPolicyOptions.AllowFrom.IsSet(service.Spec)))
             return [.. state.Nodes.Values];
-        return specs.Exists(spec => GatewayOptions.Domains.IsSet(spec) && AccessRules.Of(spec).Any())
+        return services.Exists(service => HasRules(service.Spec) || HasLostRoute(service))
             ? [.. state.Nodes.Values.Where(GatewayPorts.PlacementOf(state).Includes)]
             : [];
+
+        static bool HasRules(ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec) && AccessRules.Of(spec).Any();
+
+        bool HasLostRoute(Service service) =>
+            service.PreviousRevision is { } number && state.AllNamespaces.Revision(service.Id, number) is { } previous
+            && RouteNames.Of(previous.Spec).Except(RouteNames.Of(service.Spec)).Any();
     }
 }

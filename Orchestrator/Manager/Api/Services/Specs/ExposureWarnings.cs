@@ -29,6 +29,7 @@ internal static class ExposureWarnings
     private static string?[] OfUpdate(StateSnapshot state, Service old, ServiceSpec spec) =>
     [
         .. OfUncoveredHosts(state, old.Spec, spec),
+        OfDisconnectedGateway(state, old.Spec, spec),
         OfPendingRoute(old, spec),
         .. LostAccessRule.Warnings(old.Spec, spec),
         .. BypassedRules.OfRenamedHosts(old.Spec, spec),
@@ -45,6 +46,16 @@ internal static class ExposureWarnings
         from host in GatewayOptions.Certificates.IsSet(spec) ? CertificateSources.HostsOf(spec) : []
         where UserCertificates.Covers(state, stored, host) && !UserCertificates.Covers(state, spec, host)
         select $"the new certificates of {spec.Name} are not valid for {host}, unlike the present ones";
+
+    /// <summary>For the clients that do not wait for the gateways.</summary>
+    private static string? OfDisconnectedGateway(StateSnapshot state, ServiceSpec stored, ServiceSpec spec)
+    {
+        if (!ChangedOptions(stored, spec, AccessRules.AccessOptions).Any())
+            return null;
+        return state.Nodes.Values.Where(node => !node.IsReady && node.Description.Networking is not null)
+            .Select(node => $"node {node.Description.Hostname} is not connected: if its gateway still runs, that "
+                + "keeps the earlier access rules until the node is back").FirstOrDefault();
+    }
 
     /// <summary>A pending route is one that the service takes over from another service once it is ready. Until then,
     /// the other service gets the requests, so new rules have no effect on them.</summary>
