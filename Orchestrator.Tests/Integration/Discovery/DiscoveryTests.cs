@@ -1,3 +1,4 @@
+using Orchestrator.Core.Security;
 using Orchestrator.Tests.Support.Sessions.Agents;
 using static Orchestrator.Tests.Integration.Discovery.DiscoveryCluster;
 
@@ -103,6 +104,39 @@ internal sealed class DiscoveryTests
         (await worker.SwarmnetAsync("leave")).Succeeded();
         await WaitLogAsync(worker, "does not join automatically", times: 3);
         Assert.That((await manager.Api.ReadAsync("/nodes")).AsArray(), Has.Count.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_node_restarts_after_its_token_has_expired_but_no_other_host_joins()
+    {
+        _cluster.Url = $"nodes://{_cluster.Address(1)}";
+        var manager = await _cluster.StartAsync(1, role: null);
+        await _cluster.FoundAsync(manager);
+        await WriteTokenAsync("1h");
+        var worker = await _cluster.StartAsync(2, "worker");
+        await _cluster.WaitKnowsAsync(worker, [1]);
+
+        var token = await WriteTokenAsync("1s");
+        Assert.That(JoinToken.TryParse(token.Trim(), out var parsed, out _));
+        await Eventually.True("the expiry", () => TimeProvider.System.GetUtcNow() > parsed!.ExpiresAt);
+        await WaitDoctorAsync(await _cluster.StartAsync(3, "worker"), "the join token expired at");
+
+        await worker.TerminateAsync();
+        await WaitReadyAsync(1);
+        await worker.StartAgainAsync();
+        await WaitReadyAsync(2);
+        Assert.That((await manager.Api.ReadAsync("/nodes")).AsArray(), Has.Count.EqualTo(2));
+
+        async Task<string> WriteTokenAsync(string lifetime)
+        {
+            var text = (await manager.SwarmnetAsync("join-token", "-q", "--for", lifetime, "worker")).Succeeded();
+            await File.WriteAllTextAsync(_cluster.TokenFile("worker"), text);
+            return text;
+        }
+
+        Task WaitReadyAsync(int count) => Eventually.Get(
+            $"{count} ready nodes", () => manager.Api.ReadAsync("/nodes"),
+            nodes => nodes.AsArray().Count(node => (string?)node!["Status"]!["State"] == "ready") == count);
     }
 
     [Test]

@@ -52,12 +52,48 @@ public sealed class JoinTokenTests
         Assert.That($"{token}", Does.Not.Contain(token.Reveal()[^25..]));
     }
 
+    [Test]
+    public void A_token_that_expires_has_its_role_until_a_rotation_and_hides_the_ordinary_one()
+    {
+        using var pki = new TestPki();
+        var (worker, manager) = (JoinToken.Create(pki.CaCertificate, IdSource.Secure), JoinToken.Create(pki.CaCertificate, IdSource.Secure));
+        var cluster = new Cluster { Id = pki.ClusterId, WorkerToken = worker.Reveal(), ManagerToken = manager.Reveal() };
+        var text = Derive(worker, Expiry).Reveal();
+        Assert.That(text, Does.Match("^SWMTKN-2-[0-9a-z]{50}-01900000000-[0-9a-z]{25}$").And.Not.Contain(worker.Reveal()[^25..]));
+        var token = Parse(text);
+        Assert.That((token.ExpiresAt, token.IsFor(pki.CaCertificate), token.RoleIn(cluster)), Is.EqualTo((Expiry, true, NodeRole.Worker)));
+        Assert.That($"{token}", Does.Not.Contain(text[^25..]));
+        Assert.That(Derive(manager, Expiry).RoleIn(cluster), Is.EqualTo(NodeRole.Manager));
+        Assert.That(token.RoleIn(cluster with { WorkerToken = JoinToken.Create(pki.CaCertificate, IdSource.Secure).Reveal() }), Is.Null);
+    }
+
+    [Test]
+    public void The_expiry_can_be_neither_changed_nor_removed()
+    {
+        var ordinary = Parse($"SWMTKN-1-{Digest}-{Secret}");
+        var cluster = new Cluster { Id = new("cluster"), WorkerToken = ordinary.Reveal() };
+        var token = Derive(ordinary, Expiry);
+        Assert.That(Parse(token.Reveal().Replace("-019", "-029")).RoleIn(cluster), Is.Null);
+        Assert.That(Parse($"SWMTKN-1-{Digest}-{token.Reveal()[^25..]}").RoleIn(cluster), Is.Null);
+        Assert.That(Derive(token, Expiry.AddDays(1)).RoleIn(cluster), Is.Null);
+    }
+
+    private static JoinToken Derive(JoinToken token, DateTimeOffset expiry) => Parse(ExpiringJoinToken.Derive(token.Reveal(), expiry));
+
+    private static JoinToken Parse(string text) =>
+        JoinToken.TryParse(text, out var token, out var problem) ? token : throw new FormatException(problem);
+
+    private static readonly DateTimeOffset Expiry = DateTimeOffset.FromUnixTimeSeconds(1_900_000_000);
+
     private const string Digest = "01234567890123456789012345678901234567890123456789";
     private const string Secret = "abcdefghijklmnopqrstuvwxy";
 
     [TestCase("", "empty")]
     [TestCase("hello", "starts with SWMTKN-1-")]
-    [TestCase("SWMTKN-2-" + Digest + "-" + Secret, "starts with SWMTKN-1-")]
+    [TestCase("SWMTKN-3-" + Digest + "-" + Secret, "starts with SWMTKN-1-")]
+    [TestCase("SWMTKN-2-" + Digest + "-" + Secret, "85 characters instead of 97")]
+    [TestCase("SWMTKN-2-" + Digest + "-0190000000x-" + Secret, "contains invalid characters")]
+    [TestCase("SWMTKN-2-" + Digest + "--1900000000-" + Secret, "contains invalid characters")]
     [TestCase("SWMTKN-1-" + Digest + "-" + "short", "65 characters instead of 85")]
     [TestCase("SWMTKN-1-" + Digest + "x" + Secret, "contains invalid characters")]
     [TestCase("SWMTKN-1-" + Digest + "-ABCDEFGHIJKLMNOPQRSTUVWXY", "contains invalid characters")]

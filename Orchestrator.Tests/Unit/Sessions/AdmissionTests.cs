@@ -162,6 +162,20 @@ public sealed class AdmissionTests
     }
 
     [Test, CancelAfter(60_000)]
+    public async Task A_token_is_accepted_until_it_expires(CancellationToken ct)
+    {
+        var ordinary = manager.Cluster.WorkerToken;
+        var expired = ExpiringJoinToken.Derive(ordinary, new DateTimeOffset(2020, 1, 2, 3, 4, 5, TimeSpan.Zero));
+        await RefusedAsync(request => request with { Token = expired }, HttpStatusCode.Forbidden,
+            "the join token expired at 2020-01-02 03:04:05Z: `swarmnet join-token --for 1h worker`", ct);
+        Assert.That(manager.State.Nodes, Is.Empty);
+
+        using var key = new KeyAndRequest();
+        await JoinAsync(Request(key) with { Token = ExpiringJoinToken.Derive(ordinary, ManagerUnderTest.Now.AddDays(1)) }, ct);
+        Assert.That(manager.State.Nodes.Values.Single().Spec.Role, Is.EqualTo(NodeRole.Worker));
+    }
+
+    [Test, CancelAfter(60_000)]
     public async Task Malformed_join_requests_are_rejected_with_a_reason(CancellationToken ct)
     {
         await RefusedAsync(request => request with { Token = "x" }, HttpStatusCode.BadRequest, "SWMTKN-1-", ct);

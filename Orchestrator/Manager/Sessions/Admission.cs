@@ -182,7 +182,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private NodeRole? RoleOf(NodeId id) =>
         context.IsMember(id) ? NodeRole.Manager : context.Store.Current.Node(id)?.Spec.Role;
 
-    private static NodeRole AuthenticateToken(string text, Cluster cluster, CertificateAuthority ca)
+    private NodeRole AuthenticateToken(string text, Cluster cluster, CertificateAuthority ca)
     {
         if (cluster.Rotation is not null)
             throw new RejectedException(409, CaRotations.JoinRejection);
@@ -191,9 +191,13 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         if (!token.IsFor(ca.Certificate))
             throw new RejectedException(403,
                 "the join token belongs to another cluster: get the token from a manager of this cluster");
-        return token.RoleIn(cluster) ?? throw new RejectedException(403,
+        var role = token.RoleIn(cluster) ?? throw new RejectedException(403,
             "the join token is not valid and may have been rotated: `swarmnet join-token worker` (or manager) on a "
             + "manager shows the current one");
+        if (token.ExpiresAt is { } expiry && expiry <= context.Now)
+            throw new RejectedException(403, $"the join token expired at {expiry:u}: `swarmnet join-token --for 1h "
+                + $"{(role == NodeRole.Manager ? "manager" : "worker")}` on a manager prints a new one");
+        return role;
     }
 
     private string Issue(CertificateAuthority ca, PeerIdentity peer, string request, Cluster cluster)

@@ -1,3 +1,8 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Commands.WebUi;
+using Orchestrator.Client.Upgrades;
+
 namespace Orchestrator.Client.Commands.Clustering;
 
 internal static class JoinTokenCommand
@@ -8,12 +13,16 @@ internal static class JoinTokenCommand
     public static CliCommand Build() =>
         new("join-token", "Show the command that joins a host to the cluster, or rotate the join token.", RunAsync)
     {
-        Examples = ["swarmnet join-token worker", "swarmnet join-token --rotate manager"],
+        Examples =
+        [
+            "swarmnet join-token worker", "swarmnet join-token --for 1h worker", "swarmnet join-token --rotate manager",
+        ],
         Usage = ArgumentSyntax.Exactly(1, "worker|manager"),
         Choices = [Worker, Manager],
         Flags =
         [
-            Flag.Switch("--rotate", "Rotate the join token; the old token stops working"),
+            Flag.Text("--for", "Print a token that expires after this time, such as 1h or 7d", "duration"),
+            Flag.Switch("--rotate", "Rotate the join token; all earlier tokens of the role stop working"),
             Flag.Quiet("Only print the token"),
         ],
     };
@@ -25,22 +34,40 @@ internal static class JoinTokenCommand
             throw CliException.Usage(
                 $"unknown role: {role}", "in \"swarmnet join-token\"", Suggestions.DidYouMean(role, [Worker, Manager])
                     ?? "Use worker or manager.");
+        var lifetime = cli.Parse("--for", WebUiCommand.ParseSeconds);
+        if (lifetime is not null)
+            await ExpiringJoinTokens.RequireSupportAsync(cli.Api, ct);
         if (cli.IsOn("--rotate"))
         {
             var swarm = await cli.Api.GetSwarmAsync(ct);
             await cli.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
             cli.Error.WriteLine($"The {role} join token was rotated.");
         }
+        var token = TokenOf(await cli.Api.GetSwarmAsync(ct), role);
+        if (lifetime is { } seconds)
+            token = await WithExpiryAsync(cli, token, seconds, ct);
         if (!cli.IsOn("--quiet"))
-            await PrintAsync(cli, role, ct);
+            await PrintAsync(cli, role, token, ct);
         else
-            cli.Out.WriteLine(TokenOf(await cli.Api.GetSwarmAsync(ct), role));
+            cli.Out.WriteLine(token);
+    }
+
+    public static async Task PrintAsync(Invocation cli, string role, CancellationToken ct) =>
+        await PrintAsync(cli, role, TokenOf(await cli.Api.GetSwarmAsync(ct), role), ct);
+
+    /// <summary>Counts from a manager's clock, because a manager checks the expiry.</summary>
+    private static async Task<string> WithExpiryAsync(Invocation cli, string token, long seconds, CancellationToken ct)
+    {
+        var now = DateTimeOffset.Parse((await cli.Api.GetInfoAsync(ct)).SystemTime, CultureInfo.InvariantCulture);
+        var expiry = now.AddSeconds(seconds);
+        if (!cli.IsOn("--quiet"))
+            cli.Error.WriteLine($"The token expires at {expiry:u}.");
+        return ExpiringJoinToken.Derive(token, expiry);
     }
 
     /// <summary>Prints the join command to stdout, so that it can be piped, and the explanation to stderr.</summary>
-    public static async Task PrintAsync(Invocation cli, string role, CancellationToken ct)
+    private static async Task PrintAsync(Invocation cli, string role, string token, CancellationToken ct)
     {
-        var token = TokenOf(await cli.Api.GetSwarmAsync(ct), role);
         var self = await NameSearch.NodeAsync(cli, NameSearch.Self, ct);
         if (self.ManagerStatus?.Addr is not { Length: > 0 } address)
         {
