@@ -44,10 +44,10 @@ public static class ManualRotations
     {
         var name = current.Name;
         var command = FileVersions.Of(state, current).FirstOrDefault(old => HaveSameContent(old, desired)) is { } stored
-            ? $"rollback --to {stored.Number} {name}"
-            : $"update {name} FILE";
+            ? $"swarmnet secret rollback --to {stored.Number} {name}"
+            : $"swarmnet secret update {name} FILE";
         return $"kept secret {name}, which a command has rotated. Put its new content into the files, or restore the "
-            + $"earlier one: swarmnet secret {command}{Namespaces.Flag(current.Namespace)}";
+            + $"earlier one: {command}{Namespaces.Flag(current.Namespace)}";
     }
 
     internal static string DigestOf(SecretOrConfig file) => Convert.ToHexString(SHA256.HashData(
