@@ -33,7 +33,7 @@ internal sealed class NetworkProbeTests
         });
         var url = $"http://localhost:PORT{path}".Replace("PORT", $"{PortOf(server)}", StringComparison.Ordinal);
         Assert.That(await AskAsync(Probe(ProbeKind.Http, url) with { FollowsRedirects = follows }),
-            Is.EqualTo(failure.Length == 0 ? "" : $"GET {url}: {failure}"));
+            Is.EqualTo(failure.Length == 0 ? "" : $"GET http://localhost:{PortOf(server)}: {failure}"));
     }
 
     [Test]

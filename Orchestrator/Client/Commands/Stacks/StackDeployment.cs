@@ -116,7 +116,9 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
                 if (waits && await watcher.WatchAsync(services.Keys, unchanged, printer, timeLeft, ct)
                     is not ExitCode.Ok and var exitCode)
                     return exitCode;
-                await AccessRuleWait.ForStackAsync(target, Stack, ct);
+                // Repeating a deployment must repeat a wait that has timed out.
+                if (ns.Changes.Any(one => one.IsChange()) || specs.Exists(one => AccessRuleWait.MayApplyTo(one.Spec)))
+                    await AccessRuleWait.ForStackAsync(target, Stack, ct);
                 if (waits)
                     await UploadNotices.ReportAsync(target, specs.Select(one => one.Spec), document, ns.Revision, ct);
                 await ServiceUrls.ReportAsync(target, specs.Select(one => one.Spec), service: null, ct);
