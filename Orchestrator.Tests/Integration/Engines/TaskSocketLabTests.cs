@@ -194,7 +194,7 @@ internal sealed class TaskSocketLabTests
     public async Task A_read_only_socket_is_refused_the_output_of_a_detached_command()
     {
         var job = (await _cluster.RunAsync("exec", "--new", "--detach", "tools_viewer", "sh", "-c", "env; sleep 3600")).Succeeded();
-        var command = (await _cluster.Api.WaitRunningAsync(job, 1))[0];
+        var command = (await Eventually.Get("the command", () => _cluster.Api.TasksAsync(job), tasks => tasks is [{ State: "running" }]))[0];
         using var api = (await SocketOfAsync("tools_viewer", 1)).Socket;
         foreach (var path in new[] { $"/containers/{command.ContainerId}", $"/services/{job}", $"/tasks/{command.Id}" })
             Assert.That((await api.GetAsync($"{path}/logs?stdout=1")).Status, Is.EqualTo(403), path);

@@ -121,7 +121,7 @@ internal sealed class WireGuardLossTests
     }
 
     /// <param name="expected">each entry host, with the host of a service that responds through it</param>
-    private Task WaitPathsAsync(string expected) => Eventually.Get($"the paths {expected}", async () =>
+    private Task<string> WaitPathsAsync(string expected) => Eventually.Get($"the paths {expected}", async () =>
     {
         var working = new List<string>();
         foreach (var entry in Hosts)
@@ -131,10 +131,10 @@ internal sealed class WireGuardLossTests
         return string.Join(' ', working);
     }, paths => paths == expected);
 
-    private Task WaitProblemAsync(Func<string, bool> matches) => Eventually.Get(
+    private Task<string> WaitProblemAsync(Func<string, bool> matches) => Eventually.Get(
         "the problems", async () => (await Cluster.Api.ReadAsync("/swarmnet/v1/problems")).ToJsonString(), matches);
 
-    private Task CountPlainPacketsAsync(int host) => OnHostAsync(host, """
+    private Task<string> CountPlainPacketsAsync(int host) => OnHostAsync(host, """
         nft 'table inet plain { chain out { type filter hook postrouting priority 400
           oifname "eth0" meta l4proto udp @th,64,64 0x0800000000736e00 counter; }; }'
         """);

@@ -189,7 +189,12 @@ internal sealed class ReleasedDataTests(string commit, int minor)
 
     private async Task CheckFactsAsync()
     {
-        const string script = """program=$1 host=$2; s() { "$program" -H "$host" "$@"; }; . "$0"; facts""";
+        // One fact is a word of a command in the stored files, which they now show only on request.
+        const string script = """
+            program=$1 host=$2
+            s() { [ "$1 $2" != 'stack config' ] || set -- "$@" --show-values; "$program" -H "$host" "$@"; }
+            . "$0"; facts
+            """;
         var facts = await Programs.RunAsync(
             "bash", "-c", script, Path.Combine(_data, "facts.sh"), Programs.Swarmnet, $"unix://{_daemon.Socket}");
         Assert.That(facts.Succeeded(), Is.EqualTo((await ReadAsync("facts.txt")).Trim()));

@@ -1,7 +1,6 @@
 using System.Text;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
-using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Deployments;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 

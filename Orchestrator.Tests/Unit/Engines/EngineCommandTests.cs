@@ -1,8 +1,6 @@
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Executable.DaemonHost;
-using Orchestrator.Executable.Listeners;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Tests.Support.Runtime.Docker;

@@ -202,6 +202,6 @@ public sealed class CommandOutputTests
         return task;
     }
 
-    private Task ArchiveAsync(ArchiveSource source, string line) =>
-        _archive.AddAsync(Block(source, 0, TimeProvider.System.GetUtcNow().AddHours(-1), line));
+    private async Task ArchiveAsync(ArchiveSource source, string line) =>
+        await _archive.AddAsync(Block(source, 0, TimeProvider.System.GetUtcNow().AddHours(-1), line));
 }

@@ -59,7 +59,7 @@ public sealed class DroppedRuleTests
     public async Task Docker_is_refused_until_the_named_command_removes_the_rule(string labels, string flags)
     {
         await DeployAndUpdateAsync(labels, flags);
-        await DockerAsync(200, labels: null); // service scale
+        await DockerAsync(200, options: null); // service scale
         await DockerAsync(409, labels, DockerCommand);
         await RunCommandInAsync((await DockerAsync(409, labels)).Message);
         await DockerAsync(200, labels);
@@ -148,7 +148,7 @@ public sealed class DroppedRuleTests
     public async Task Docker_cannot_roll_a_rule_back_but_swarmnet_can()
     {
         await DeployAndUpdateAsync(Site, Login);
-        await DockerAsync(409, labels: null, "&rollback=previous");
+        await DockerAsync(409, options: null, "&rollback=previous");
         await _cluster.OkAsync("service rollback -d shop_web");
         Assert.That(Labels, Does.Not.ContainKey("swarmnet.domain.basic-auth"));
     }
@@ -194,13 +194,13 @@ public sealed class DroppedRuleTests
         _cluster.OkAsync($"{Regex.Match(refusal, "first remove them: swarmnet (.*)").Groups[1].Value} --detach");
 
     /// <summary>Sends the stored spec as Docker's client does.</summary>
-    /// <param name="labels">replace the options; null keeps them</param>
-    private async Task<Answer> DockerAsync(int status, string? labels, string query = "")
+    /// <param name="options">replace the labels; null keeps them</param>
+    private async Task<Answer> DockerAsync(int status, string? options, string query = "")
     {
         var service = (await _cluster.Host.GetAsync("/services/shop_web")).Json;
         var spec = service["Spec"]!;
-        if (labels is not null)
-            spec["Labels"] = new JsonObject(LabelsOf(labels).Append("com.docker.stack.namespace=shop")
+        if (options is not null)
+            spec["Labels"] = new JsonObject(LabelsOf(options).Append("com.docker.stack.namespace=shop")
                 .Select(label => label.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], (JsonNode?)pair[1])));
         return TestUsers.Expect(status, await _cluster.Host.PostAsync(
             $"/services/shop_web/update?version={service["Version"]!["Index"]}{query}", spec.ToJsonString()));
