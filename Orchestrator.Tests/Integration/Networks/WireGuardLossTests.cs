@@ -112,7 +112,7 @@ internal sealed class WireGuardLossTests
         await Cluster.Daemon(host).StartAgainAsync();
     }
 
-    private Task WaitConnectedAsync() => WaitPathsAsync("1>1 1>2 2>1 2>2");
+    private Task<string> WaitConnectedAsync() => WaitPathsAsync("1>1 1>2 2>1 2>2");
 
     private async Task WaitCutOffAsync()
     {

@@ -128,9 +128,9 @@ public sealed class DroppedRuleTests
         var (rest, flags) = hasManualRule ? (";allow-from=shop_other", "--allow-from-add shop_other") : ("", "");
         await DeployAndUpdateAsync(Site, flags);
         await (dockerAdds ? DockerAsync(200, Users + rest) : (Task)_cluster.OkAsync(Deploy, File("web", Users)));
-        Assert.That(Labels, Does.ContainKey("swarmnet.domain.basic-auth"));
+        Assert.That(StoredLabels, Does.ContainKey("swarmnet.domain.basic-auth"));
         await (dockerRemoves ? DockerAsync(200, Site + rest) : (Task)_cluster.OkAsync(Deploy, File("web", Site)));
-        Assert.That(Labels, Does.Not.ContainKey("swarmnet.domain.basic-auth"));
+        Assert.That(StoredLabels, Does.Not.ContainKey("swarmnet.domain.basic-auth"));
         await DockerAsync(hasManualRule ? 409 : 200, Site);
     }
 
@@ -150,7 +150,7 @@ public sealed class DroppedRuleTests
         await DeployAndUpdateAsync(Site, Login);
         await DockerAsync(409, options: null, "&rollback=previous");
         await _cluster.OkAsync("service rollback -d shop_web");
-        Assert.That(Labels, Does.Not.ContainKey("swarmnet.domain.basic-auth"));
+        Assert.That(StoredLabels, Does.Not.ContainKey("swarmnet.domain.basic-auth"));
     }
 
     [Test]
@@ -159,7 +159,7 @@ public sealed class DroppedRuleTests
         await _cluster.OkAsync(Deploy, File("web", Site));
         await DockerAsync(200, Users, DockerCommand);
         await _cluster.OkAsync(Deploy, File("web", Site));
-        Assert.That(Labels, Does.ContainKey("swarmnet.domain.basic-auth"));
+        Assert.That(StoredLabels, Does.ContainKey("swarmnet.domain.basic-auth"));
     }
 
     [Test]
@@ -171,7 +171,7 @@ public sealed class DroppedRuleTests
         await DockerAsync(200, Two);
     }
 
-    private IReadOnlyDictionary<string, string> Labels => _cluster.Service("shop_web").Spec.Labels;
+    private IReadOnlyDictionary<string, string> StoredLabels => _cluster.Service("shop_web").Spec.Labels;
 
     private static IEnumerable<string> LabelsOf(string labels) =>
         labels.Split(';', StringSplitOptions.RemoveEmptyEntries).Select(label => $"swarmnet.{label}");
