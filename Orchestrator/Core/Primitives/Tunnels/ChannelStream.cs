@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 /// <param name="warn">receives the text of standard error frames</param>
 public sealed class ChannelStream(TaskChannel channel, Action<string> warn, CancellationToken ct) : ForwardStream
 {
-    private FrameBatch? _unsent;
+    private DataFrameBuffer? _unsent;
     private ReadOnlyMemory<byte> _unread;
     private bool _hasEnded;
 

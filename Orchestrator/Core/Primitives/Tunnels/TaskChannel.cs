@@ -96,7 +96,7 @@ public sealed class TaskChannel : IAsyncDisposable
     /// <param name="observe">sees each payload before it is sent</param>
     public async Task SendBulkAsync(Stream source, Action<ReadOnlySpan<byte>> observe, CancellationToken ct)
     {
-        var batch = new FrameBatch();
+        var batch = new DataFrameBuffer();
         while (await source.ReadAsync(batch.Space, ct) is > 0 and var count)
         {
             observe(batch.Space.Span[..count]);
@@ -108,7 +108,7 @@ public sealed class TaskChannel : IAsyncDisposable
     }
 
     /// <inheritdoc cref="SendAsync"/>
-    internal async ValueTask SendBatchAsync(FrameBatch batch, CancellationToken ct)
+    internal async ValueTask SendBatchAsync(DataFrameBuffer batch, CancellationToken ct)
     {
         if (batch.Take() is not ({ IsEmpty: false } frames, var cost))
             return;

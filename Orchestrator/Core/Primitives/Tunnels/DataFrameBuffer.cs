@@ -2,7 +2,7 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>Data frames that a <see cref="TaskChannel"/> sends in one write, because every relay on the way pays for a
 /// write with thread switches. All frames but the last are full.</summary>
-internal sealed class FrameBatch
+internal sealed class DataFrameBuffer
 {
     private const int FrameBytes = TaskFrame.HeaderBytes + TaskFrame.MaxPayloadBytes;
 
