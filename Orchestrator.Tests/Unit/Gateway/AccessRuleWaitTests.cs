@@ -84,6 +84,18 @@ public sealed class AccessRuleWaitTests
     }
 
     [Test]
+    public async Task An_unchanged_deployment_awaits_a_rule_that_only_the_manager_knows()
+    {
+        const string Plain = "services: {db: {image: db, deploy: {replicas: 0} } }";
+        const string DeployPlain = "stack deploy -q --resolve-image never -c - data";
+        await _cluster.OkAsync(DeployPlain, Plain);
+        await _cluster.OkAsync("service update -d --allow-from-add shop_web data_db");
+        Assert.That(_leader.Indexes, Is.Empty);
+        await _cluster.OkAsync(DeployPlain, Plain);
+        Assert.That(_leader.Indexes, Has.Count.EqualTo(_leader.PollsUntilApplied));
+    }
+
+    [Test]
     public async Task A_connected_node_that_does_not_confirm_fails_the_command()
     {
         _leader.PollsUntilApplied = int.MaxValue;

@@ -32,6 +32,10 @@ public sealed record NamespacePlanDto
     /// <summary>The project paths on other nodes than the client's.</summary>
     public IReadOnlyList<BoundPathDto> RemotePaths { get; set; } = [];
 
+    /// <summary>Nodes enforce access rules for the stack, and a deployment waits until they have the current ones.
+    /// </summary>
+    public bool AwaitsAccessRules { get; set; }
+
     public bool HasChanges() => OneShots.Any(verdict => verdict.Action == OneShotVerdictDto.Run)
         || Changes.Any(change => change.IsChange());
 

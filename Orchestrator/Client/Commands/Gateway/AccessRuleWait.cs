@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Gateway;
 
@@ -13,10 +12,6 @@ internal static class AccessRuleWait
 
     private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(500);
-
-    public static bool MayApplyTo(ServiceSpecDto spec) => spec.Labels is { } labels
-        && (labels.ContainsKey(GatewayOptions.Domains.Label)
-            || labels.ContainsKey(NetworkPolicyOptions.AllowFrom.Label));
 
     public static Task ForServiceAsync(Invocation cli, string service, CancellationToken ct) =>
         cli.IsOn("--detach") ? Task.CompletedTask : WaitAsync(cli, ("service", service), ct);

@@ -116,8 +116,7 @@ internal sealed class StackDeployment(Invocation cli, bool isDryRun)
                 if (waits && await watcher.WatchAsync(services.Keys, unchanged, printer, timeLeft, ct)
                     is not ExitCode.Ok and var exitCode)
                     return exitCode;
-                // Repeating a deployment must repeat a wait that has timed out.
-                if (ns.Changes.Any(one => one.IsChange()) || specs.Exists(one => AccessRuleWait.MayApplyTo(one.Spec)))
+                if (ns.AwaitsAccessRules)
                     await AccessRuleWait.ForStackAsync(target, Stack, ct);
                 if (waits)
                     await UploadNotices.ReportAsync(target, specs.Select(one => one.Spec), document, ns.Revision, ct);

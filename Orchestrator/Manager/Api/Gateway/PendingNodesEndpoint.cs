@@ -19,7 +19,7 @@ internal sealed class PendingNodesEndpoint(ApiContext context)
         var manager = context.RequireManager(http);
         var state = manager.State;
         var index = http.Number("index", "index") ?? state.Index;
-        var enforcing = EnforcingNodes(state, [.. ServicesOf(state, http)]);
+        var enforcing = EnforcingNodes.Of(state, [.. ServicesOf(state, http)]);
         IReadOnlyList<NodeId> behind = [];
         if (enforcing.Count > 0 && manager.Leader is { } leader)
             behind = await leader.NodesBehindAsync(index, http.RequestAborted)
@@ -45,22 +45,5 @@ internal sealed class PendingNodesEndpoint(ApiContext context)
         var file = state.Secrets.GetValueOrDefault(id)?.Name;
         return state.Services.Values.Where(service =>
             GatewayOptions.PasswordFilesOf(service.Spec.Labels).Contains(file, StringComparer.OrdinalIgnoreCase));
-    }
-
-    /// <summary>Every node enforces lists of callers, but only the gateway's nodes enforce the rules of domains.
-    /// </summary>
-    private static List<Node> EnforcingNodes(StateSnapshot state, List<Service> services)
-    {
-        if (services.Exists(service => NetworkPolicyOptions.AllowFrom.IsSet(service.Spec)))
-            return [.. state.Nodes.Values];
-        return services.Exists(service => HasRules(service.Spec) || HasLostRoute(service))
-            ? [.. state.Nodes.Values.Where(GatewayPorts.PlacementOf(state).Includes)]
-            : [];
-
-        static bool HasRules(ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec) && AccessRules.Of(spec).Any();
-
-        bool HasLostRoute(Service service) =>
-            service.PreviousRevision is { } number && state.AllNamespaces.Revision(service.Id, number) is { } previous
-            && RouteNames.Of(previous.Spec).Except(RouteNames.Of(service.Spec)).Any();
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -53,6 +54,8 @@ internal sealed class PlanReport(
             Warnings = changes.Warnings,
             Kept = changes.Kept,
             RemotePaths = _remotePaths,
+            // Also without changes, because repeating a deployment must repeat a wait that has timed out.
+            AwaitsAccessRules = EnforcingNodes.Of(_after, [.. FeatureIndex.InStack(_after, changes.Stack)]).Count > 0,
         };
         if (!changes.Manager.IsSubmission || !plan.HasChanges())
             ReportOldFiles();
