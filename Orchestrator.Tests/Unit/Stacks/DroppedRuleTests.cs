@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
@@ -144,6 +145,109 @@ public sealed class DroppedRuleTests
             await DockerAsync(200, "");
     }
 
+    [TestCaseSource(nameof(Narrowings))]
+    public async Task A_rename_by_Docker_is_refused_until_swarmnet_deploys_it(string labels, string flags)
+    {
+        await DeployAndUpdateAsync(labels, flags);
+        await DockerRemoveAsync("web");
+        var refusal = await DockerCreateAsync(409, "frontend", labels, "web:2");
+        Assert.That(refusal.Message, Does.Contain("from shop_web").And.EndWith("swarmnet stack deploy -c FILE shop"));
+        await _cluster.OkAsync(Deploy, File("frontend", labels, image: "web:2"));
+        await DockerRemoveAsync("frontend");
+        await DockerCreateAsync(201, "web", labels);
+    }
+
+    [TestCaseSource(nameof(Narrowings))]
+    public async Task Docker_renames_a_service_with_the_labels_that_the_refusal_lists(string labels, string flags)
+    {
+        await DeployAndUpdateAsync(labels, flags);
+        await DockerRemoveAsync("web");
+        var listed = Regex.Matches((await DockerCreateAsync(409, "frontend", labels)).Message, @"\n  swarmnet\.(.*)");
+        await DockerCreateAsync(
+            201, "frontend", string.Join(';', listed.Select(one => one.Groups[1].Value).Append(labels.Split(';')[0])));
+        await DockerRemoveAsync("frontend");
+        await DockerCreateAsync(201, "web", labels); // the rule has passed to the files
+    }
+
+    [Test]
+    public async Task Docker_moves_a_domain_only_with_its_rule(
+        [Values("shop_other", "shop_web")] string taker, [Values(Site, "domain=shop.test/app")] string labels)
+    {
+        await DeployAndUpdateAsync(Site, Login);
+        await DockerAsync(200, "");
+        await DockerAsync(409, labels, name: taker);
+        await DockerAsync(200, $"{labels};domain.basic-auth=users", name: taker);
+    }
+
+    [Test]
+    public async Task Docker_cannot_add_the_domain_before_it_is_released(
+        [Values(Site, "domain=shop.test/app")] string labels)
+    {
+        await DeployAndUpdateAsync(Site, Login);
+        await DockerCreateAsync(409, "frontend", labels);
+        await DockerAsync(409, labels, name: "shop_other");
+    }
+
+    [Test]
+    public async Task Each_released_domain_stays_protected_until_it_is_taken()
+    {
+        await DeployAndUpdateAsync("domain=shop.test,admin.test", Login);
+        await DockerRemoveAsync("web");
+        await DockerCreateAsync(201, "frontend", Users);
+        await DockerCreateAsync(409, "admin", "domain=admin.test", "admin:1");
+    }
+
+    [Test]
+    public async Task The_rules_outlive_their_stack_until_a_swarmnet_command_takes_the_domain()
+    {
+        await DeployAndUpdateAsync(Site, Login);
+        await _cluster.Host.CompleteDeploymentsAsync();
+        await DockerRemoveAsync("other");
+        await DockerRemoveAsync("web");
+        TestUsers.Expect(204, await _cluster.Host.SendAsync("DELETE", "/networks/shop_default"));
+        await DockerCreateAsync(409, "web", Site);
+        await DockerCreateAsync(409, "web", Site, "blog:1", stack: "blog");
+        await _cluster.OkAsync("service create -d --no-resolve-image --name wiki --domain shop.test wiki");
+        await DockerRemoveAsync("wiki", prefix: "");
+        await DockerCreateAsync(201, "web", Site, "blog:1", stack: "blog");
+    }
+
+    [TestCase(409, Site, Login, "domain=new.test", "web:2", "shop", Description = "the same program")]
+    [TestCase(201, Site, Login, "domain=new.test", "blog:1", "shop", Description = "another program")]
+    [TestCase(201, Site, Login, "domain=new.test", "web:1", "blog", Description = "another stack")]
+    [TestCase(201, Users, "--domain-compress", Site, "web:1", "shop", Description = "the files remove their rule")]
+    public async Task After_a_removal_Docker_is_refused_only_the_successor(
+        int status, string before, string flags, string labels, string image, string stack)
+    {
+        await DeployAndUpdateAsync(before, flags);
+        await DockerRemoveAsync("web");
+        await DockerCreateAsync(status, "frontend", labels, image, stack);
+    }
+
+    [Test]
+    public async Task A_namespace_keeps_only_its_newest_records()
+    {
+        await DeployAndUpdateAsync(Site, Login);
+        await _cluster.Host.ApplyAsync(Earlier("oldest"));
+        await _cluster.Host.ApplyAsync(
+            [.. Enumerable.Range(1, ReleasedRuleRecords.MaxPerNamespace - 1).Select(number => Earlier($"{number}"))]);
+        await DockerRemoveAsync("web");
+        Assert.That(
+            ReleasedRuleRecords.In(_cluster.State, "").Select(record => record.ServiceName).ToList(),
+            Has.Count.EqualTo(ReleasedRuleRecords.MaxPerNamespace).And.Contain("shop_web").And.Not.Contain("oldest"));
+
+        static Change Earlier(string name) =>
+            Change.Create(new ReleasedRules { Id = name, ServiceName = name, Program = 1 });
+    }
+
+    [Test]
+    public async Task A_removal_with_swarmnet_drops_the_rules()
+    {
+        await DeployAndUpdateAsync(Site, Login);
+        await _cluster.OkAsync("service rm shop_web");
+        await DockerCreateAsync(201, "web", Site);
+    }
+
     [Test]
     public async Task Docker_cannot_roll_a_rule_back_but_swarmnet_can()
     {
@@ -193,16 +297,35 @@ public sealed class DroppedRuleTests
     private Task<string> RunCommandInAsync(string refusal) =>
         _cluster.OkAsync($"{Regex.Match(refusal, "first remove them: swarmnet (.*)").Groups[1].Value} --detach");
 
+    private static JsonObject LabelsIn(string stack, string options) =>
+        new(LabelsOf(options).Append($"com.docker.stack.namespace={stack}")
+            .Select(label => label.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], (JsonNode?)pair[1])));
+
+    private async Task DockerRemoveAsync(string name, string prefix = "shop_") =>
+        TestUsers.Expect(200, await _cluster.Host.SendAsync("DELETE", $"/services/{prefix}{name}"));
+
+    private async Task<Answer> DockerCreateAsync(
+        int status, string name, string options, string image = "web:1", string stack = "shop")
+    {
+        var template = new JsonObject { ["ContainerSpec"] = new JsonObject { ["Image"] = image } };
+        if (_cluster.State.NetworkNamed($"{stack}_default") is { } network)
+            template["Networks"] = new JsonArray(new JsonObject { ["Target"] = network.Key });
+        var spec = new JsonObject
+        {
+            ["Name"] = $"{stack}_{name}", ["Labels"] = LabelsIn(stack, options), ["TaskTemplate"] = template,
+        };
+        return TestUsers.Expect(status, await _cluster.Host.PostAsync("/services/create", spec.ToJsonString()));
+    }
+
     /// <summary>Sends the stored spec as Docker's client does.</summary>
     /// <param name="options">replace the labels; null keeps them</param>
-    private async Task<Answer> DockerAsync(int status, string? options, string query = "")
+    private async Task<Answer> DockerAsync(int status, string? options, string query = "", string name = "shop_web")
     {
-        var service = (await _cluster.Host.GetAsync("/services/shop_web")).Json;
+        var service = (await _cluster.Host.GetAsync($"/services/{name}")).Json;
         var spec = service["Spec"]!;
         if (options is not null)
-            spec["Labels"] = new JsonObject(LabelsOf(options).Append("com.docker.stack.namespace=shop")
-                .Select(label => label.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], (JsonNode?)pair[1])));
+            spec["Labels"] = LabelsIn("shop", options);
         return TestUsers.Expect(status, await _cluster.Host.PostAsync(
-            $"/services/shop_web/update?version={service["Version"]!["Index"]}{query}", spec.ToJsonString()));
+            $"/services/{name}/update?version={service["Version"]!["Index"]}{query}", spec.ToJsonString()));
     }
 }

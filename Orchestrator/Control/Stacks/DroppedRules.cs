@@ -1,5 +1,3 @@
-using Orchestrator.Control.Gateway;
-
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Finds the changes that would drop an access rule that a command has set, and into which
@@ -22,50 +20,41 @@ public static class DroppedRules
     /// <returns>a refusal for each service whose rules are dropped</returns>
     public static IEnumerable<string> ByRename(StateSnapshot before, StateSnapshot after, string stack, bool isRollback)
     {
-        foreach (var old in new StackObjects(before, stack).Services.Where(one => one.RuleBaseline is not null))
+        foreach (var old in new StackObjects(before, stack).Services)
         {
-            var remaining = after.Service(old.Id);
-            var released = GatewayOptions.Domains.Of(old.Spec).Where(route => !HasRoute(remaining, route)).ToList();
-            if (new StackObjects(after, stack).Services.FirstOrDefault(Drops) is { } successor)
+            if (Takeover.ReleasedBy(old, after.Service(old.Id)) is not { } released)
+                continue;
+            var successor = new StackObjects(after, stack).Services.FirstOrDefault(next =>
+                next.Id != old.Id && new Takeover(released, before.Service(next.Id), next).DropsRules(isRollback));
+            if (successor is not null)
                 yield return $"service {successor.Spec.Name} would take over from {old.Spec.Name} without the access "
                     + $"rules that a command has set. {WaysForward(old, $"Give them to {successor.Spec.Name}")}";
-
-            bool Drops(Service next)
-            {
-                var earlier = before.Service(next.Id);
-                var taken = GatewayOptions.Domains.Of(next.Spec)
-                    .Where(route => !HasRoute(earlier, route) && released.Exists(one => Overlap(one, route))).ToList();
-                var isRename = remaining is null && earlier is null
-                    && (taken.Count > 0 || ProgramOf(old.Spec).SequenceEqual(ProgramOf(next.Spec)));
-                if (next.Id == old.Id || (taken.Count == 0 && !isRename))
-                    return false;
-                // A list of callers protects the service itself, so it does not concern a route that moves alone.
-                var rules = isRename
-                    ? old.Spec
-                    : RouteLabels.WithOption(old.Spec, NetworkPolicyOptions.AllowFrom, text: null);
-                // A rename may change the host too, and the same program must not become public under the new one.
-                var spec = isRename && taken.Count == 0 ? next.Spec : RouteLabels.WithRoutes(next.Spec, taken);
-                return ManualRules.AreMissingIn(old with { Spec = rules }, spec, isRollback);
-            }
         }
+    }
+
+    /// <summary>Docker's client sends a rename or a moved domain as a removal and a later request, which is this one.
+    /// </summary>
+    /// <returns>the refusal; null if no rule is dropped</returns>
+    public static string? AfterRelease(StateSnapshot state, Service next)
+    {
+        foreach (var released in ReleasedRuleRecords.In(state, next.Namespace))
+        {
+            var takeover = new Takeover(released, state.Service(next.Id), next);
+            if (!takeover.DropsRules(isRollback: false))
+                continue;
+            // The earlier service cannot be inspected anymore.
+            var labels = takeover.Rules.Labels.Remove(GatewayOptions.Domains.Label)
+                .Select(label => $"\n  {label.Key}={label.Value}");
+            var command = StackObjects.StackOf(next) is { } stack ? $"swarmnet stack deploy -c FILE {stack}"
+                : state.Service(next.Id) is null ? "swarmnet service create" : "swarmnet service update";
+            return $"service {next.Spec.Name} would take over from {released.ServiceName} without the access rules "
+                + $"that a command had set. To keep them, give {next.Spec.Name} the earlier rules as service labels "
+                + $"(deploy.labels):{string.Concat(labels)}\n"
+                + $"To drop them, make this change once with: {command}{Namespaces.Flag(next.Namespace)}";
+        }
+        return null;
     }
 
     private static string WaysForward(Service old, string keep) =>
         $"{keep}, or first remove them: {ManualRules.RemovalCommand(old)}";
-
-    private static bool HasRoute(Service? service, HttpRoute route) =>
-        service is not null && RouteNames.Of(service.Spec).Contains(GatewayOptions.NameOf(route));
-
-    private static bool Overlap(HttpRoute one, HttpRoute other) =>
-        RouteNames.Matching(one).Contains(GatewayOptions.NameOf(other))
-        || RouteNames.Matching(other).Contains(GatewayOptions.NameOf(one));
-
-    /// <summary>The image without its version, because a deployment may rename and update a service at once.</summary>
-    private static IEnumerable<string> ProgramOf(ServiceSpec spec)
-    {
-        var container = spec.Template.Container;
-        var image = container.Image.Split('@')[0];
-        var tag = image.LastIndexOf(':');
-        return [tag > image.LastIndexOf('/') ? image[..tag] : image, .. container.Command, .. container.Args];
-    }
 }

@@ -195,7 +195,7 @@ public static class ManualRules
     private static bool IsRule(string label) => label == GatewayOptions.Domains.Label
         || label == RouteOptions.Overrides.Label || Array.Exists(Options, option => option.Label == label);
 
-    private static ImmutableSortedDictionary<string, string> RulesOf(ServiceSpec spec) =>
+    internal static ImmutableSortedDictionary<string, string> RulesOf(ServiceSpec spec) =>
         StringMap.Empty.AddRange(spec.Labels.Where(label => IsRule(label.Key)));
 
     private static ServiceSpec With(ServiceSpec spec, ImmutableSortedDictionary<string, string> rules) =>

@@ -84,5 +84,6 @@ public static class StackRetention
         .. state.All(StoredKinds.PrunedFiles).Values.Select(Change.Delete),
         .. state.All(StoredKinds.StackPathTables).Values.Select(Change.Delete),
         .. state.All(StoredKinds.Builds).Values.Select(Change.Delete),
+        .. state.All(StoredKinds.ReleasedRules).Values.Select(Change.Delete),
     ];
 }

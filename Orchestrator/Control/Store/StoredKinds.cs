@@ -137,6 +137,8 @@ public static class StoredKinds
 
     public static readonly StoredKind<KnownRepository> Repositories = new(Table.Repositories, "backup repository");
 
+    public static readonly StoredKind<ReleasedRules> ReleasedRules = new(Table.ReleasedRules, "released rule");
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -144,7 +146,7 @@ public static class StoredKinds
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
-        Problems, StackPathTables, TransactionParts, RouteSequences, Builds, Repositories,
+        Problems, StackPathTables, TransactionParts, RouteSequences, Builds, Repositories, ReleasedRules,
     ];
 
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];

@@ -43,6 +43,7 @@ namespace Orchestrator.Core.Model;
 [UnionTag(typeof(RouteSequence), 39)]
 [UnionTag(typeof(BuildRecord), 40)]
 [UnionTag(typeof(KnownRepository), 41)]
+[UnionTag(typeof(ReleasedRules), 42)]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -125,6 +126,7 @@ public enum Table
     RouteSequences = 39,
     Builds = 40,
     Repositories = 41, // of backups
+    ReleasedRules = 42, // the access rules of services and domains that Docker's client has removed
 }
 
 [MessagePackObject]

@@ -31,6 +31,7 @@ internal static class WriteAdmission
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         NetworkPolicyChecks.Admit(state, changes);
         BypassAdmission.Admit(manager, state, changes);
+        changes = changes.AddRange(ReleasedRuleAdmission.Admit(manager, state, changes));
         changes = StackRetention.WithCleanup(state, AdmitServices(state, changes));
         changes = [.. changes, .. RouteSequences.Advance(state, changes.Select(one => one.Value).OfType<Service>())];
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
