@@ -205,7 +205,7 @@ public sealed class DroppedRuleTests
         await DockerRemoveAsync("other");
         await DockerRemoveAsync("web");
         TestUsers.Expect(204, await _cluster.Host.SendAsync("DELETE", "/networks/shop_default"));
-        await DockerCreateAsync(409, "web", Site);
+        Assert.That((await DockerCreateAsync(409, "web", Site)).Message, Does.Contain("shop_web would return without"));
         await DockerCreateAsync(409, "web", Site, "blog:1", stack: "blog");
         await _cluster.OkAsync("service create -d --no-resolve-image --name wiki --domain shop.test wiki");
         await DockerRemoveAsync("wiki", prefix: "");

@@ -47,9 +47,10 @@ public static class DroppedRules
                 .Select(label => $"\n  {label.Key}={label.Value}");
             var command = StackObjects.StackOf(next) is { } stack ? $"swarmnet stack deploy -c FILE {stack}"
                 : state.Service(next.Id) is null ? "swarmnet service create" : "swarmnet service update";
-            return $"service {next.Spec.Name} would take over from {released.ServiceName} without the access rules "
-                + $"that a command had set. To keep them, give {next.Spec.Name} the earlier rules as service labels "
-                + $"(deploy.labels):{string.Concat(labels)}\n"
+            var name = next.Spec.Name;
+            var action = name == released.ServiceName ? "return" : $"take over from {released.ServiceName}";
+            return $"service {name} would {action} without the access rules that a command had set. To keep them, "
+                + $"give {name} the earlier rules as service labels (deploy.labels):{string.Concat(labels)}\n"
                 + $"To drop them, make this change once with: {command}{Namespaces.Flag(next.Namespace)}";
         }
         return null;
