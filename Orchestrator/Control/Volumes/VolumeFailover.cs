@@ -1,18 +1,5 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>When a task may start without the data of its local volume.</summary>
-public enum FailoverPolicy
-{
-    Never,
-
-    /// <summary>Set by the cluster's label, and for replicas that only have a cache: if the node is down, drained,
-    /// removed or excluded by constraints.</summary>
-    NodeLost,
-
-    /// <summary>Set by a service's label: if the node cannot run the task, or if the volume is missing.</summary>
-    Always,
-}
-
 /// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
 public static class VolumeFailover
 {

@@ -146,6 +146,14 @@ public static class ServiceOptions
         Conflict = Model.SingleWriter.Conflict,
     });
 
+    public static readonly ServiceOption<ImmutableArray<StatedValue>> Storage = Add<ImmutableArray<StatedValue>>(new(
+        "swarmnet.storage", StatedValues.Type)
+    {
+        Flag = "--storage",
+        Help = "Backing, scope or on-loss value of the mount at a target, such as /data:scope=node",
+        Conflict = StatedValues.Conflict,
+    });
+
     public static readonly ServiceOption<string> Group = Add<string>(new(
         "swarmnet.group", Name(text => text.Length is > 0 and <= 63 && text.All(c => c is > ' ' and <= '~'),
             "the name of a group, or none"))

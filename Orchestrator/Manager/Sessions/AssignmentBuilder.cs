@@ -81,6 +81,7 @@ internal static class AssignmentBuilder
             StableHostname = StableHostnames.Of(spec, task),
             StartGrace = StartGraces.Of(state, task),
             KeepsImageVolumes = KeptVolumes.ApplyTo(state, spec),
+            SentData = EffectiveValues.AllOf(state, task),
             RestrictsSockets = spec.HasSafeDefaults,
             BlocksMetadata = MetadataAccess.IsBlocked(state, task),
         };

@@ -26,6 +26,9 @@ public sealed record ResolvedDefaults
     /// <summary>The group's other members copy a dump after its load, as SQL standbys do. The members of a Galera
     /// cluster or a replica set must stay connected during the load instead.</summary>
     [Key(5)] public bool MembersCatchUp { get; init; }
+
+    /// <summary>Null in a revision that was admitted without them.</summary>
+    [Key(6)] public DataValues? Data { get; init; }
 }
 
 /// <summary>Single replicas of one stack form a group if they have equal names here, and their own data at one mount

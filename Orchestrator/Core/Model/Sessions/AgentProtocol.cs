@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Core.Model;
 
@@ -231,6 +232,12 @@ public sealed record Assignment
     /// <summary>A task without a health check must listen there. Null without a domain. It can change while the task
     /// runs.</summary>
     [Key(39)] public DomainTarget? DomainTarget { get; init; }
+
+    /// <summary>With the values that labels state. Null from a leader that sends none: use <see cref="Data"/>.
+    /// </summary>
+    [Key(40)] public DataValues? SentData { get; init; }
+
+    public DataValues Data => SentData ?? UnstoredMounts.Of(new() { Name = "", Template = Template }, new());
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
