@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Tests.Unit.Builders;
@@ -148,7 +149,7 @@ public sealed class DeploymentAccessTests
              "TaskTemplate":{"ContainerSpec":{"Image":"app:2","Mounts":[{"Type":"bind","Source":"/srv/a","Target":"/a"}]}}}}]}]}
             """));
         Assert.That(response.Body.Contains("is not bound to a node, so", StringComparison.Ordinal), Is.EqualTo(!isBound));
-        Assert.That(Host.State.Placements.Values.Any(record => record.Pin?.Paths.Any(path => path.Name == "./a") == true), Is.EqualTo(isBound));
+        Assert.That(PathCopies.All(Host.State).Any(copy => copy.HostPath!.Name == "./a"), Is.EqualTo(isBound));
     }
 
     [Test]

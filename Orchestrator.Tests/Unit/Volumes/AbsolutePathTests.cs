@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -16,7 +17,7 @@ public sealed class AbsolutePathTests
     private string _nodeWithContent = "c";
     private string _nodeWithoutPath = "";
 
-    private HostPathPin? Pin => HostPathPins.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec);
+    private Volume? Copy => PathCopies.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec).FirstOrDefault();
 
     [SetUp]
     public async Task StartAsync()
@@ -34,24 +35,50 @@ public sealed class AbsolutePathTests
     [Test]
     public async Task A_new_service_starts_where_its_path_has_content_and_waits_for_that_node()
     {
-        Assert.That(await _shop.DeployAsync(Database), Does.Contain("shop_db writes to /srv/db"));
+        Assert.That(await _shop.DeployAsync(Database), Does.Not.Contain("/srv/db"));
         Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
         await _shop.DeployAsync($"{Database}, user: ann");
         await _shop.RunAsync("node update --availability drain c");
-        Assert.That(Pin, Has.Property("IsConfirmed").True);
+        Assert.That(Copy, Has.Property("IsCreated").True);
         Assert.That(_shop.NodesOf("db"), Does.Not.Contain("a").And.Not.Contain("b"));
     }
 
-    [TestCase("/etc/nginx/certs", true, false), TestCase("/usr/local/etc/haproxy", true, false)]
-    [TestCase("/etc/letsencrypt", false, true), TestCase("/data", true, true), TestCase("/etcd", true, true)]
-    public async Task Configuration_that_every_node_has_pins_nothing(string target, bool isOnEveryNode, bool isPinned)
+    [TestCase("/etc/nginx/certs", true, false), TestCase("/usr/local/etc/haproxy", true, false), TestCase("/etc/letsencrypt", false, true)]
+    public async Task Configuration_that_every_node_has_binds_nothing(string target, bool isOnEveryNode, bool isBound)
     {
         _shop.ReportPaths(node => new PathReport { HasAll = isOnEveryNode || node.Value == "c", OnLocalDisk = true });
+        Assert.That(await _shop.DeployAsync($"db: volumes: [/srv/conf:{target}]"), Does.Not.Contain("/srv/conf"));
+        Assert.That((Copy is not null, _shop.NodesOf("db").Length), Is.EqualTo((isBound, 1)));
+    }
 
-        var output = await _shop.DeployAsync($"db: volumes: [/srv/conf:{target}]");
+    [TestCase("/data"), TestCase("/etcd")]
+    public async Task One_replica_waits_for_a_choice_between_the_nodes_with_content(string target)
+    {
+        _shop.ReportPaths(node => new PathReport { HasAll = node.Value != "a", OnLocalDisk = true });
+        const string Advice = "swarmnet volume reset --node NODE /srv/db";
+        Assert.That(await _shop.DeployAsync("a: volumes: ['/srv/db:/data:ro']", $"db: volumes: [/srv/db:{target}]"), Does.Contain(Advice));
+        Assert.That(_shop.Cluster.ReasonOf(_shop.IdOf("db")), Does.StartWith("path /srv/db is on nodes b, c").And.Contain(Advice));
+        await _shop.SucceedAsync("volume reset --node c /srv/db");
+        Assert.That(_shop.NodesOf("a", "db"), Is.EqualTo("cc"));
+    }
 
-        Assert.That(Pin, isPinned ? Is.Not.Null : Is.Null);
-        Assert.That(output.Contains("is not bound to a node by /srv/conf", StringComparison.Ordinal), Is.EqualTo(!isPinned));
+    [Test]
+    public async Task A_running_service_that_adds_a_path_of_several_nodes_stays_where_it_is()
+    {
+        _shop.ReportPaths(_ => new PathReport { HasAll = true, OnLocalDisk = true });
+        await _shop.DeployAsync("db: user: ann");
+        var node = _shop.NodesOf("db");
+        await _shop.DeployAsync(Database);
+        Assert.That((_shop.NodesOf("db"), Copy?.Hostname), Is.EqualTo((node, node)));
+    }
+
+    [Test]
+    public async Task Each_replica_waits_for_the_node_of_its_own_folder()
+    {
+        await _shop.DeployAsync("db: volumes: ['/srv/db-{{.Task.Slot}}:/data'], deploy: {replicas: 3}");
+        Assert.That(_shop.NodesOf("db"), Is.EquivalentTo("abc"));
+        Assert.That(await _shop.SucceedAsync("node drain -d c"), Does.Contain("is on node c").And.Contain("will wait"));
+        Assert.That(_shop.NodesOf("db"), Is.EquivalentTo("ab"));
     }
 
     [TestCase("apply -f /srv/shop/compose.yaml"), TestCase("stack deploy -d -c /srv/shop/compose.yaml --resolve-image never shop")]
@@ -117,33 +144,49 @@ public sealed class AbsolutePathTests
     public async Task A_path_without_local_data_gets_no_home(string service)
     {
         await _shop.DeployAsync(service);
-        Assert.That(Pin, Is.Null);
+        Assert.That(Copy, Is.Null);
     }
 
-    [TestCase("", Web)]
-    [TestCase("", Web, "reader: volumes: ['/srv/db:/data:ro']")]
-    [TestCase("a", "web: volumes: [/srv/db:/data], deploy: {replicas: 2, placement: {constraints: [node.id!=a]}}")]
-    public async Task Replicas_spread_if_every_eligible_node_has_the_path(string without, params string[] services)
+    [TestCase("/logs", ""), TestCase("/app/storage/log", ""), TestCase("/var/cache/nginx", ""), TestCase("/var/log/app", "")]
+    [TestCase("/data", ", placement: {max_replicas_per_node: 1}"), TestCase("/data", ", placement: {preferences: [{spread: node.id}]}")]
+    [TestCase("/data", ", labels: {swarmnet.storage: '/data:scope=node'}"), TestCase("/data", ", labels: {swarmnet.storage: '/data:backing=remote'}")]
+    public async Task Replicas_spread_with_logs_and_caches_or_if_the_service_says_so(string target, string deploy)
     {
-        _nodeWithoutPath = without;
-        Assert.That(await _shop.DeployAsync(services),
-            Does.Contain("shop_web is not bound to a node by /srv/db").And.Contain("content only on c").And.Not.Contain("stays on"));
+        _nodeWithContent = "";
+        var service = $"web: volumes: [/srv/db:{target}], deploy: {{replicas: 2{deploy}}}";
+        Assert.That(await _shop.DeployAsync(service), Does.Not.Contain("/srv/db"));
         Assert.That(_shop.NodesOf("web"), Has.Length.EqualTo(2).And.Unique);
-        await _shop.DeployAsync(services);
-        Assert.That(HostPathPins.RecordsIn(_shop.Cluster.State, ""), Is.Empty);
+        await _shop.DeployAsync(service);
+        _shop.Cluster.Set(NodeState.Down, _shop.NodesOf("web")[..1]);
+        Assert.That((_shop.NodesOf("web").Length, PathCopies.All(_shop.Cluster.State).Any()), Is.EqualTo((2, false)));
     }
 
-    [TestCase("a", Web)]
-    [TestCase("", Web, Database)]
-    [TestCase("", "web: volumes: [/srv/db:/data]")]
+    [Test]
+    public async Task Replicas_keep_the_separate_copies_that_exist_until_a_user_chooses_one()
+    {
+        _shop.ReportPaths(_ => new PathReport { HasAll = true, OnLocalDisk = true });
+        Assert.That(await _shop.DeployAsync(Web), Does.Contain("each task of shop_web uses its own node's files"));
+        Assert.That(_shop.NodesOf("web"), Has.Length.EqualTo(2).And.Unique);
+        await _shop.SucceedAsync("service scale -d shop_web=0");
+        await _shop.SucceedAsync("volume reset --node c /srv/db");
+        await _shop.DeployAsync(Web);
+        Assert.That(_shop.NodesOf("web"), Is.EqualTo("cc"));
+    }
+
+    [TestCase("", Web), TestCase("c", Web), TestCase("", Web, Database), TestCase("", Web, "reader: volumes: ['/srv/db:/data:ro']")]
     [TestCase("", "web: volumes: [/srv/db:/data], deploy: {replicas: 2, placement: {constraints: [node.id!=b]}}, user: ann", Database)]
     [TestCase("", "web: volumes: [/srv/shop/logs:/data], deploy: {replicas: 2}")]
     [TestCase("", "web: volumes: [/srv/db:/data, ./logs:/logs], deploy: {replicas: 2}")]
-    public async Task Other_writers_are_bound_and_the_command_names_the_label(string without, params string[] services)
+    [TestCase("", "web: volumes: [/srv/db:/logs], deploy: {replicas: 2}", Database)]
+    [TestCase("", "web: volumes: [/srv/db:/logs], deploy: {replicas: 2, labels: {swarmnet.storage: '/logs:scope=shared'}}")]
+    public async Task Replicas_see_one_copy_although_every_node_has_the_folder(string content, params string[] services)
     {
-        _nodeWithoutPath = without;
-        Assert.That(await _shop.DeployAsync(services), Does.Contain(WayOut));
-        Assert.That(HostPathPins.RecordsIn(_shop.Cluster.State, "").Select(record => record.Key), Does.Contain("shop_web"));
+        _nodeWithContent = content;
+        await _shop.DeployAsync(services);
+        var nodes = _shop.NodesOf([.. services.Select(service => service.Split(':')[0])]);
+        Assert.That(nodes, Has.Length.EqualTo(services.Length + 1).And.All.EqualTo(nodes[0]).And.Contain(content));
+        _shop.Cluster.Set(NodeState.Down, nodes[..1]);
+        Assert.That(_shop.NodesOf("web"), Is.Empty);
     }
 
     [Test]
@@ -153,16 +196,16 @@ public sealed class AbsolutePathTests
         if (isRemoved)
             _shop.Cluster.Remove(_shop.IdOf(first));
         string[] services = first == "db" && !isRemoved ? [Database, Web] : [Web];
-        Assert.That(await _shop.DeployAsync(services), Does.Contain(WayOut));
+        await _shop.DeployAsync(services);
         Assert.That(_shop.NodesOf("web"), Is.EqualTo("cc"));
     }
 
     [TestCase("service scale -d shop_db=2", "db")]
     [TestCase("service create -d --no-resolve-image --name shop_web --replicas 2 --mount type=bind,src=/srv/db,dst=/data app", "web")]
-    public async Task A_service_command_names_the_label_that_lets_replicas_leave(string command, string name)
+    public async Task Volume_failover_lets_replicas_leave(string command, string name)
     {
         await _shop.DeployAsync(Database);
-        Assert.That(await _shop.SucceedAsync(command), Does.Contain(WayOut));
+        await _shop.SucceedAsync(command);
         await _shop.SucceedAsync($"service update -d --no-resolve-image --label-add {WayOut}=true shop_{name}");
         _shop.Cluster.Set(Availability.Drain, "c");
         Assert.That(_shop.NodesOf(name), Has.Length.EqualTo(2).And.Not.Contain("c"));
@@ -175,8 +218,8 @@ public sealed class AbsolutePathTests
         Assert.That(_shop.NodesOf("a", "b", "db"), Is.EqualTo("ccc"));
     }
 
-    [TestCase("db: volumes: ['/srv/db:/data:ro']", "which has content only on c")]
-    [TestCase(Database + ", deploy: {placement: {constraints: [node.hostname==b]}}", "starts on node b, but /srv/db has content only on c")]
+    [TestCase("db: volumes: ['/srv/db:/data:ro']", "/srv/db has content on c, but shop_db can run on other nodes")]
+    [TestCase(Database + ", deploy: {placement: {constraints: [node.hostname==b]}}", "/srv/db has content on c, but shop_db can run on other nodes")]
     public async Task A_service_that_may_miss_the_content_gets_a_warning(string service, string warning) =>
         Assert.That(await _shop.DeployAsync(service), Does.Contain(warning));
 
@@ -196,15 +239,17 @@ public sealed class AbsolutePathTests
     {
         _isShared = true;
         await _shop.DeployAsync(Database);
-        Assert.That(Pin, Is.Null);
+        Assert.That(Copy, Is.Null);
     }
 
     [Test]
-    public async Task A_stored_service_keeps_its_placement()
+    public async Task A_path_that_an_earlier_version_has_left_unbound_stays_so()
     {
-        _shop.Cluster.Plane.AddService("shop_db", 1);
-        Assert.That(await _shop.SucceedAsync("service update -d --mount-add type=bind,src=/srv/db,dst=/data shop_db"), Does.Contain("/srv/db is not bound to a node"));
-        Assert.That(Pin, Is.Null);
+        var mount = new Mount { Type = MountType.Bind, Source = "/srv/db", Target = "/data" };
+        _shop.Cluster.Create("shop_db", mount);
+        await _shop.SucceedAsync("service update -d --user ann shop_db");
+        Assert.That(await _shop.SucceedAsync($"node drain -d {_shop.NodesOf("db")}"), Does.Contain("/srv/db is not bound to node"));
+        Assert.That((Copy, _shop.NodesOf("db").Length), Is.EqualTo(((Volume?)null, 1)));
     }
 
     [Test]
@@ -216,7 +261,7 @@ public sealed class AbsolutePathTests
             output = await _shop.SucceedAsync("service update -d --mount-add type=bind,src=/srv/db,dst=/data shop_db");
         _shop.Cluster.Run();
         var home = _shop.NodesOf("db");
-        Assert.That(output, Does.Contain("shop_db writes to /srv/db").And.Contain(WayOut));
+        Assert.That(output, Does.Not.Contain("/srv/db"));
         Assert.That(home, Has.Length.EqualTo(1).And.Contain(content));
         Assert.That(await _shop.SucceedAsync($"node drain -d {home}"), Does.Contain("will wait"));
         Assert.That(_shop.NodesOf("db"), Is.Empty);
@@ -251,7 +296,7 @@ public sealed class AbsolutePathTests
     {
         _shop.Host.Context.Manager = _shop.Host.Context.Manager! with { Streams = new UnreachableNodes() };
         await _shop.SucceedAsync($"{Create} {Bind} app");
-        Assert.That(Pin, Has.Property("IsConfirmed").True);
+        Assert.That(Copy, Has.Property("IsCreated").True);
     }
 
     [Test]
@@ -262,7 +307,7 @@ public sealed class AbsolutePathTests
         _shop.Cluster.Set(Availability.Drain, "c");
         var home = _shop.NodesOf("db");
         await _shop.SucceedAsync("service update -d --label-rm swarmnet.semantics shop_db");
-        Assert.That(home, Is.AnyOf("a", "b").And.EqualTo(Pin?.Hostname));
+        Assert.That(home, Is.AnyOf("a", "b").And.EqualTo(Copy?.Hostname));
     }
 
     [Test]
@@ -299,7 +344,7 @@ public sealed class AbsolutePathTests
     public async Task A_new_service_waits_for_the_drained_node_that_has_its_data()
     {
         _shop.Cluster.Set(Availability.Drain, "c");
-        Assert.That(await _shop.SucceedAsync($"{Create} {Bind} app"), Does.Contain("stays on node c"));
+        await _shop.SucceedAsync($"{Create} {Bind} app");
         Assert.That(_shop.Cluster.ReasonOf(_shop.IdOf("db")), Does.StartWith("path /srv/db is on node c, which is drained"));
     }
 

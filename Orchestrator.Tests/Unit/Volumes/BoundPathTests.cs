@@ -34,10 +34,10 @@ internal sealed class BoundPathTests
     {
         var warnings = await _shop.DeployAsync($"db: volumes: ['{mount}'], deploy: {{replicas: 3}}");
         Assert.That(_shop.NodesOf("db"), Is.EqualTo("bbb"));
-        Assert.That(warnings, Does.Contain("all replicas of shop_db"));
+        Assert.That(warnings.Contains("all replicas of shop_db", StringComparison.Ordinal), Is.EqualTo(mount.EndsWith(":ro", StringComparison.Ordinal)));
     }
 
-    [TestCase("/mnt/pg", "replicas: 3", false)]
+    [TestCase("/mnt/pg", "replicas: 3", true)]
     [TestCase("./pg", "replicas: 3", true)]
     [TestCase("./pg", "replicas: 3, labels: {swarmnet.volume-failover: 'true'}", false)]
     [TestCase("./pg", "replicas: 3, placement: {max_replicas_per_node: 1}", false)]
@@ -183,19 +183,13 @@ internal sealed class BoundPathTests
     }
 
     [Test]
-    public async Task A_guessed_node_that_lacks_the_folder_is_replaced_by_the_next()
+    public async Task A_client_that_is_on_no_node_gets_the_node_that_has_the_folder([Values] bool isCopiedLater)
     {
         (_shop.Hostname, _shop.RunsTasks) = ("laptop", false);
+        if (isCopiedLater)
+            await _shop.DeployAsync(Database, Archiver);
+        _shop.ReportPaths(node => new PathReport { OnLocalDisk = true, HasMissing = node.Value != "b" });
         await _shop.DeployAsync(Database, Archiver);
-        Cluster.Plane.Settle();
-        var status = new TaskStatus
-        {
-            State = TaskState.Rejected, Timestamp = Cluster.Plane.Now, Error = "bind source path does not exist: /srv/shop/pg/wal",
-        };
-        var tasks = Cluster.Plane.Wanted(_shop.IdOf("db")).Concat(Cluster.Plane.Wanted(_shop.IdOf("wal"))).ToList();
-        Assert.That(tasks.Select(task => $"{task.NodeId}"), Is.All.EqualTo("a"));
-        foreach (var task in tasks)
-            Cluster.Plane.Apply([.. StatusDecision.Decide(Cluster.State, [new(new("a"), new() { TaskId = task.Id, Status = status })], Cluster.Plane.Now)]);
         Cluster.Run();
         Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo("bb"));
     }
@@ -205,7 +199,8 @@ internal sealed class BoundPathTests
     {
         _shop.RunsTasks = false;
         await _shop.DeployAsync(Database);
-        Cluster.ForgetVolumes(); // and with them the pin, which version 0.3 did not store
+        Cluster.ForgetVolumes(); // and the values, neither of which version 0.3 has stored
+        Cluster.Plane.Apply([.. Cluster.State.Revisions.Values.Select(one => Change.Update(one with { StoredDefaults = null }))]);
         Cluster.Run();
         _shop.RunsTasks = true;
         var task = Cluster.Plane.Running(_shop.IdOf("db")).Single();

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -54,9 +55,9 @@ internal sealed class CopiedProjectTests
     [TestCase("./pg", true), TestCase("./copy/pg", false), TestCase("", false)]
     public async Task A_swarmnet_client_is_refused_if_it_has_bound_the_copy_under_the_same_name(string name, bool isRefused)
     {
-        var record = _shop.Cluster.State.Placements[HostPathPins.KeyOf(Database.Spec)];
-        var paths = record.Pin!.Paths.Add(new() { Source = "/srv/copy/pg", Name = name, IsWritable = true });
-        _shop.Cluster.Plane.Apply(Change.Update(record with { Pin = record.Pin with { Paths = paths } }));
+        var paths = new PathChangeSet(_shop.Cluster.State, _shop.Cluster.Plane.Now);
+        paths.Bind(Database.Spec, new() { Source = "/srv/copy/pg", Name = name, IsWritable = true }, _shop.Cluster.State.Nodes["b"], isUsed: false);
+        _shop.Cluster.Plane.Apply([.. paths.Changes]);
         Assert.That(await IsRefusedAsync("swarmnet"), Is.EqualTo(isRefused));
     }
 
@@ -72,6 +73,44 @@ internal sealed class CopiedProjectTests
             """);
         Assert.That(reply.Body.Contains("is no longer the folder", StringComparison.Ordinal), Is.EqualTo(isRefused), reply.Body);
         Assert.That(Database.Spec.Template.Container.Image == "app:2", Is.EqualTo(!isRefused));
+    }
+
+    [Test]
+    public async Task A_new_folder_is_accepted_only_if_the_deployed_one_is_unchanged([Values] bool isUnchanged)
+    {
+        _shop.ReportPaths(_ => new PathReport { HasAll = true, OnLocalDisk = true, IsUnchanged = isUnchanged });
+        Assert.That(await IsRefusedAsync("Docker-Client/28.0.0"), Is.EqualTo(!isUnchanged));
+    }
+
+    [TestCase("", true), TestCase("node_modules/x", true), TestCase("uploads/photo", false)]
+    public void A_node_finds_a_file_that_was_written_in_the_period(string written, bool isUnchanged)
+    {
+        var root = Directory.CreateTempSubdirectory();
+        try
+        {
+            root.CreateSubdirectory("uploads");
+            File.WriteAllText($"{root}/index.php", "code");
+            var since = NextFileTime($"{root}.clock");
+            NextFileTime($"{root}.clock");
+            if (written.Length > 0)
+                root.CreateSubdirectory(written);
+            var request = new PathStreamRequest { Paths = [root.FullName], Period = TimeSpan.FromHours(1), MountPoints = ["node_modules"] };
+            Assert.That(HostPaths.Examine(request, since.AddHours(1)).IsUnchanged, Is.EqualTo(isUnchanged));
+        }
+        finally
+        {
+            root.Delete(recursive: true);
+            File.Delete($"{root}.clock");
+        }
+
+        static DateTimeOffset NextFileTime(string clock)
+        {
+            File.WriteAllText(clock, "tick");
+            var first = File.GetLastWriteTimeUtc(clock);
+            while (File.GetLastWriteTimeUtc(clock) == first)
+                File.WriteAllText(clock, "tick");
+            return File.GetLastWriteTimeUtc(clock);
+        }
     }
 
     [Test]

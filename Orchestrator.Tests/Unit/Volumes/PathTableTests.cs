@@ -40,7 +40,6 @@ public sealed partial class PathTableTests
     }
 
     [TestCase("a", "./data:/d", "a/deploy", "../data:/d")]
-    [TestCase("a", "./data:/d", "b/deploy", "../data:/d")]
     [TestCase("a/deploy", "./data:/d", "a", "./deploy/data:/d")]
     [TestCase("a", "./deploy/data:/d", "a/deploy", "./data:/d")]
     [TestCase("a/one", "./data:/d", "a/two", "../one/data:/elsewhere")]
@@ -61,6 +60,8 @@ public sealed partial class PathTableTests
     [TestCase("./data:/d", "b", "./trial/data:/d")]
     [TestCase("./live/data:/d", "a", "./data:/d")]
     [TestCase("./data:/d", "a", "../data:/d")]
+    [TestCase("./data:/d", "b/deploy", "../data:/d")]
+    [TestCase("./16/data:/d", "a", "./17/data:/d")]
     public async Task An_ambiguous_change_is_refused_by_the_deployment_and_its_previews(
         string before, string folder, string after)
     {
@@ -112,7 +113,7 @@ public sealed partial class PathTableTests
         if (removesStack)
             await SucceedAsync("a", "", "stack rm -d shop");
         else
-            await DeployAsync("a", "./other:/d");
+            await DeployAsync("a", "./other:/d=shop_path.other");
         await DeployAsync("b", "./deploy/data:/d");
         Assert.That(Mounts, Is.EqualTo("shop_path.data"));
     }
@@ -126,6 +127,14 @@ public sealed partial class PathTableTests
         Assert.That(SuggestionsOf(await RunAsync("a", "./trial/data:/d")), Is.EqualTo(["shop_path.data", "shop_path.trial.data"]));
         await DeployAsync("a/deploy", "../data:/d");
         Assert.That(Mounts, Is.EqualTo("shop_path.data"));
+    }
+
+    [TestCase("./data:/d ./logs:/l"), TestCase("./data/db:/d"), TestCase("./conf:/d:ro")]
+    public async Task A_new_path_that_abandons_no_data_needs_no_key(string mounts)
+    {
+        await DeployAsync("a", "./data:/d");
+        await DeployAsync("a", mounts);
+        Assert.That(App.Revision, Is.EqualTo(2));
     }
 
     [Test]
@@ -154,13 +163,13 @@ public sealed partial class PathTableTests
     }
 
     [Test]
-    public async Task A_path_that_an_earlier_version_moved_is_imported_once_without_a_change()
+    public async Task A_path_that_was_moved_before_the_table_existed_needs_the_key_once()
     {
         await DeployAsync("a", "./data:/d");
         await _host.ApplyAsync(Change.Delete(Tables.Single()));
-        await SucceedAsync("b", "./app/data:/d", "stack diff --resolve-image never shop");
-        Assert.That(Tables, Is.Empty);
-        Assert.That(await DeployAsync("b", "./app/data:/d"), Does.Contain("./app/data was ./data"));
+        Assert.That(SuggestionsOf(await RunAsync("b", "./app/data:/d"))[0], Is.EqualTo("shop_path.data"));
+        await DeployAsync("b", "./app/data:/d=shop_path.data");
+        await DeployAsync("b", "./app/data:/d");
         Assert.That((Mounts, App.Revision), Is.EqualTo(("shop_path.data", 1)));
         Assert.That(SuggestionsOf(await RunAsync("b", "./trial/app/data:/d"))[0], Is.EqualTo("shop_path.data"));
     }

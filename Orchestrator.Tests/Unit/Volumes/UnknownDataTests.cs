@@ -1,6 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 

@@ -28,7 +28,7 @@ internal static class CheckoutSources
                 continue;
             if (MayUseNewSource(cli, copies, old, name, newSource) && !await LeavesDataBehindAsync())
             {
-                if (old.Writable && old.Name == name)
+                if (old.Writable && old.Name == name && !copies.Unchanged.Contains(oldSource))
                     warnings.Add($"{name} is now {newSource}. The data in {oldSource} is not copied.");
                 continue;
             }

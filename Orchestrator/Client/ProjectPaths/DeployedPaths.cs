@@ -83,19 +83,6 @@ internal sealed class DeployedPaths(
     /// <summary>Whether the path, a parent or a child has a volume.</summary>
     public bool ReachesVolume(string path) => OverlappingVolumePaths([path]).Count > 0;
 
-    /// <returns>the project path whose volume the service mounts at this path in its container; null if none</returns>
-    public string? VolumePathAt(string service, string target)
-    {
-        var mount = services.Find(spec => spec.Name == service)?.Mounts()
-            .FirstOrDefault(item => item.Target == Path.TrimEndingDirectorySeparator(target));
-        if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } path)
-            return null;
-        // The subpath of a single file's volume only selects that file. Any other subpath extends the project path.
-        if (mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, path))
-            return path;
-        return Path.Join(path == PathNames.ProjectRoot ? "." : path, mount.VolumeOptions.Subpath);
-    }
-
     /// <param name="service">null for all services</param>
     public IEnumerable<FileTargetDto> UploadsOf(string path, string? service = null) =>
         _uploadsBySecret[PathNames.VolumeOrSecretOf(stack, path)]

@@ -11,6 +11,9 @@ internal sealed class FolderCopies(Invocation cli, string project)
 
     private readonly List<Conflict> _conflicts = [];
 
+    /// <summary>The deployed folders that no task has changed, such as the code of the last release.</summary>
+    public HashSet<string> Unchanged { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
     public bool HasData(string path) => FileErrors.OrElse(
         () => cli.Context.ListFolder(path) is { } names
@@ -26,8 +29,14 @@ internal sealed class FolderCopies(Invocation cli, string project)
             return HasData(Path.GetDirectoryName(deployed[..(template + 1)])!);
         if (RealPathOf(deployed) == RealPathOf(copy) || await WhereIsDataAsync(deployed, node, ct) is not { } where)
             return false;
-        if (HasData(copy) && !_conflicts.Exists(other => other.Name == name))
-            _conflicts.Add(new(name, deployed, copy, where));
+        if (!HasData(copy) || _conflicts.Exists(other => other.Name == name))
+            return true;
+        if (Unchanged.Contains(deployed) || await cli.Api.IsPathUnchangedAsync(deployed, ct))
+        {
+            Unchanged.Add(deployed);
+            return false;
+        }
+        _conflicts.Add(new(name, deployed, copy, where));
         return true;
     }
 

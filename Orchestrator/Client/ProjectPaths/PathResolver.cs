@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.StoredData;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.ProjectPaths;
@@ -50,8 +49,6 @@ internal sealed class PathResolver
         ApplyKeys();
         ClaimRecords((record, _, source) => record.Source == source); // the same folder, wherever the file is now
         ClaimRecords((record, path, _) => record.Path == path); // the same path, in any checkout
-        foreach (var (path, source) in Undecided.Where(item => Inherited(item.Path) is null))
-            FollowMount(path, source);
         foreach (var (path, source) in Undecided)
             _resolved[path] = Inherited(path) ?? RelativeOfOwner(path, source) ?? OwnVolumePath(path);
         RequireNoSharedVolume();
@@ -86,35 +83,6 @@ internal sealed class PathResolver
         foreach (var (path, source) in Undecided)
             if (_owners.Find(record => matches(record, path, source) && !IsClaimed(record)) is { } found)
                 Claim(path, source, found);
-    }
-
-    /// <summary>Compares a new path with the one whose volume the same mount has now.</summary>
-    private void FollowMount(string path, string source)
-    {
-        foreach (var volumePath in DeployedVolumePathsAt(path))
-        {
-            var record = _owners.Find(owner => owner.VolumePath == volumePath);
-            var earlier = record ?? Entry(volumePath, source: "", volumePath);
-            if (earlier.Path == path || IsStillPlanned(earlier) || !PathSpelling.HaveSameSuffix(path, earlier.Path))
-                continue;
-            if (path != volumePath && _deployed.HasVolumeForPath(path) && MovedOwnerAround(path) is null)
-                return; // the path returns to its own volume
-            if (record is null)
-                Adopt(UnrecordedPathVolumes.Adopt(path, source, volumePath));
-            else if (PathSpelling.DifferOnlyInLeadingDots(path, record.Path)
-                && !PathSpelling.IsValidIn(_plan.Folder, record))
-                Claim(path, source, record);
-            else
-                throw _key.Ambiguity(path, record);
-            return;
-        }
-    }
-
-    private void Adopt((RecordedPathDto Entry, string Note) adopted)
-    {
-        _resolved[adopted.Entry.Path] = adopted.Entry.VolumePath;
-        _moves.Add(adopted.Entry);
-        Notes.Add(adopted.Note);
     }
 
     private void Claim(string path, string source, RecordedPathDto record)
@@ -163,39 +131,28 @@ internal sealed class PathResolver
                 throw _key.Ambiguity(second.Path, group.First(entry => entry != second));
     }
 
-    /// <summary>Fails if a path would start empty while a volume that the plan omits may have its data.</summary>
+    /// <summary>Fails if a writable path would start empty while a volume loses its path. That volume is mounted now,
+    /// or belongs to a stack that was removed.</summary>
     private void RequireNoAbandonedVolume(string path)
     {
-        if (_deployed.MountsUploadOrVolume(_resolved[path]) || _deployed.ReachesVolume(_resolved[path]))
+        var isWritten = _plan.Services.SelectMany(service => service.Spec.Mounts())
+            .Any(mount => !mount.ReadOnly && _plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "") == path);
+        if (!isWritten || _deployed.MountsUploadOrVolume(_resolved[path]) || _deployed.ReachesVolume(_resolved[path]))
             return;
         var unrecorded = PathSpelling.WithLeadingDots(path).Concat(_deployed.KnownVolumePaths)
             .Where(other => !_owners.Exists(owner => owner.VolumePath == other))
             .Select(other => Entry(other, source: "", other));
-        var earlier = _owners.Concat(unrecorded).FirstOrDefault(
-            other => MayBeSame(other.Path) && _deployed.HasVolumeForPath(other.VolumePath) && !IsClaimed(other));
-        if (earlier is not null)
+        if (_owners.Concat(unrecorded).FirstOrDefault(IsAbandoned) is { } earlier)
             throw _key.Ambiguity(path, earlier);
 
-        // The mounts of a removed stack are unknown, so any similar path may be the same folder.
-        bool MayBeSame(string other) => _deployed.HasServices
-            ? PathSpelling.DifferOnlyInLeadingDots(path, other)
-            : PathSpelling.HaveSameSuffix(path, other);
+        bool IsAbandoned(RecordedPathDto other) => _deployed.VolumeOf(other.VolumePath) is { } volume
+            && (!_deployed.HasServices || _deployed.IsMounted(volume))
+            && !_resolved.Values.Any(kept => PathNames.Overlap(kept, other.VolumePath));
     }
 
     private bool IsInsideMove(string path) => _moves.Exists(move => PathLayout.IsAtOrBelow(path, move.Path));
 
     private bool IsClaimed(RecordedPathDto record) => _resolved.ContainsValue(record.VolumePath);
-
-    private bool IsStillPlanned(RecordedPathDto earlier) =>
-        IsClaimed(earlier) || _planned.Exists(item => item.Path == earlier.Path);
-
-    private IEnumerable<string> DeployedVolumePathsAt(string path) =>
-        from service in _plan.Services
-        from mount in service.Spec.Mounts()
-        where _plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "") == path
-        let volumePath = _deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
-        where volumePath is not null
-        select volumePath;
 
     private static RecordedPathDto Entry(string path, string source, string volumePath) =>
         new() { Path = path, Source = source, VolumePath = volumePath };

@@ -5,17 +5,6 @@ namespace Orchestrator.Client.ProjectPaths;
 /// <summary>Compares the forms that a project path takes when its Compose file moves. Pure.</summary>
 internal static class PathSpelling
 {
-    /// <summary>As for <c>./data</c> and <c>../data</c>.</summary>
-    public static bool DifferOnlyInLeadingDots(string path, string other) =>
-        TrimLeadingDots(path) == TrimLeadingDots(other);
-
-    /// <summary>As for <c>./data</c> and <c>./app/data</c>, but not <c>./16/data</c> and <c>./17/data</c>.</summary>
-    public static bool HaveSameSuffix(string path, string other)
-    {
-        var (x, y) = ($"/{TrimLeadingDots(path)}", $"/{TrimLeadingDots(other)}");
-        return x.EndsWith(y, StringComparison.Ordinal) || y.EndsWith(x, StringComparison.Ordinal);
-    }
-
     /// <summary>The path as a Compose file up to two folders deeper would have it.</summary>
     public static IEnumerable<string> WithLeadingDots(string path) =>
         ((string[])["./", "./../", "./../../"]).Select(prefix => prefix + TrimLeadingDots(path));

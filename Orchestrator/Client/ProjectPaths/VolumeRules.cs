@@ -6,8 +6,6 @@ namespace Orchestrator.Client.ProjectPaths;
 /// mount without <c>:ro</c>, and a tree is the content of the path on this host.</summary>
 internal sealed class VolumeRules(StackPlan plan, DeployedPaths deployed, List<ProjectMount> binds)
 {
-    private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
-
     /// <summary>For a path that has writers, but no volume yet.</summary>
     public bool NeedsVolume(IEnumerable<ProjectMount> writers, LocalTree tree) =>
         !IsConfiguration(plan, writers, tree) && !writers.All(writer => KeepsEarlierUpload(writer, tree));
@@ -54,6 +52,6 @@ internal sealed class VolumeRules(StackPlan plan, DeployedPaths deployed, List<P
     /// <summary>A folder with templates is not read-only configuration, because an entrypoint writes the rendered files
     /// next to them. Templates in a <c>templates</c> folder are the exception.</summary>
     private static bool IsConfigurationFolder(string target, LocalTree tree) =>
-        ConfigurationTargets.Any(start => target.StartsWith(start, StringComparison.Ordinal))
+        MountTargets.IsConfiguration(target)
         && tree.Templates.All(name => Path.Join(target, name).Contains("/templates/", StringComparison.Ordinal));
 }

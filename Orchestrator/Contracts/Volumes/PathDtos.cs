@@ -94,6 +94,9 @@ public sealed record PathNodesDto
 
     /// <summary>No responding node has a socket, device or shared file system there. False if none responded.</summary>
     public bool OnLocalDisk { get; set; }
+
+    /// <summary>Only with <c>changes</c>: the path is bound, and its files have not changed since then.</summary>
+    public bool? IsUnchanged { get; set; }
 }
 
 /// <summary>Describes the project files that a client is about to upload for a volume, without their content.</summary>

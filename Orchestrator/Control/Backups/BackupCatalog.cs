@@ -43,7 +43,7 @@ public sealed class BackupCatalog(StateSnapshot state)
         var ofPolicies = Policies.Where(policy => policy.Namespace == ns).Select(policy => policy.Volume);
         var ofMounts = state.In(ns).Services.Values.SelectMany(service => service.Spec.Template.AllMounts())
             .Where(VolumeMounts.IsNamed).Select(mount => SlotTemplates.Normalize(mount.Source));
-        var ofCopies = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.DisplayName);
+        var ofCopies = state.ManagedVolumes.Where(copy => copy.Namespace == ns).Select(copy => copy.DisplayName);
         return CopiesMatching(state, ns, volume).Any()
             ? ""
             : Suggestions.StackPrefixSuffix(volume, ofPolicies.Concat(ofMounts).Concat(ofCopies));

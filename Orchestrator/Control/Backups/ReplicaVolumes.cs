@@ -35,7 +35,7 @@ internal static class ReplicaVolumes
     private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume volume)
     {
         var services = volume.Slots.Select(VolumeMounts.ServiceNameOf).ToHashSet();
-        return state.Volumes.Values.Where(other => other.IsActive && other.Namespace == volume.Namespace
+        return state.ManagedVolumes.Where(other => other.IsActive && other.Namespace == volume.Namespace
             && (other.Owner is null || volume.Owner is not null) // each replica has its own image volumes
             && other.Slots.Except(volume.Slots).Select(VolumeMounts.ServiceNameOf).Any(services.Contains));
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Jobs;
@@ -182,8 +183,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             return placement;
         // An active task's node is followed for any mount, and a stopped task's node only for bind mounts.
         var isTaskActive = sourceTask is { Desired: <= TaskState.Complete };
-        var mayHaveDataOnTaskNode = isTaskActive ? source.Template.HasMounts() : HostPathPins.HostPathsOf(source).Any();
-        var pinnedNode = HostPathPins.Of(state, source)?.NodeId; // has the files of the service's bind mounts
+        var mayHaveDataOnTaskNode = isTaskActive ? source.Template.HasMounts() : HostMount.AllOf(source).Any();
+        var pinnedNode = PathCopies.Of(state, source, sourceTask?.Slot ?? 1).FirstOrDefault()?.NodeId;
         var node = pinnedNode ?? (mayHaveDataOnTaskNode ? sourceTask?.NodeId : null);
         return node is null ? placement : placement with { Constraints = [$"node.id=={node}"] };
     }

@@ -113,7 +113,6 @@ internal sealed class GroupPlacement(SchedulingCycle cycle, TaskGroup group, Lis
         {
             Addresses = request.Networks.IsEmpty ? [] : cycle.Networks.AllocateAddresses(request.Networks),
             Volumes = cycle.State.HasMounts(request.Spec) ? cycle.Volumes.Bind(task, node.Node) : [],
-            Pins = request.Spec.Template.HasMounts() ? cycle.Volumes.Pin(task, node.Node) : [],
         });
         cycle.Retained.MarkPlaced(task);
         if (_neededServices is not null)

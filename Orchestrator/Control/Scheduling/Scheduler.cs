@@ -13,9 +13,6 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskAllocation? Allocat
 
     /// <summary>The task's local volumes, as they are to be stored with the placement.</summary>
     public ImmutableArray<Volume> Volumes { get; init; } = [];
-
-    /// <summary>The records whose pins move to the node with this placement.</summary>
-    public ImmutableArray<PlacementRecord> Pins { get; init; } = [];
 }
 
 public sealed record Unschedulable(ServiceTask Task, string Reason)

@@ -134,9 +134,7 @@ public sealed class SchedulingController : IController
         var volumes = batch.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
             .GroupBy(volume => volume.Key, (_, versions) => versions.MaxBy(volume => volume.Slots.Length)!)
             .Select(VolumeChangeSet.ChangeOf);
-        var pins = batch.Where(placed => !placed.Pins.IsEmpty).SelectMany(placed => placed.Pins)
-            .DistinctBy(record => record.Key).Select(Change.Update);
-        return new Transaction { Changes = [.. nodes, .. Predecessors(state, batch), .. volumes, .. pins, .. tasks] };
+        return new Transaction { Changes = [.. nodes, .. Predecessors(state, batch), .. volumes, .. tasks] };
     }
 
     /// <summary>The status with a predecessor's first write to an image's volume binds the replica to that node, so it

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -51,10 +52,9 @@ internal sealed class OneShotData(StateSnapshot state, Service oneShot)
             };
         }
         // The files of a bound path are on one node, so a reset to another node gives the service other data.
-        if (HostPathPins.Of(state, user.Spec) is not { IsConfirmed: true } pin)
-            yield break;
-        foreach (var path in pin.Paths.Where(path => path.IsWritable))
-            yield return new($"path {path.Source}", path.Source, [pin.NodeId.Value], Copies: []);
+        foreach (var copy in PathCopies.Of(state, user.Spec))
+            if (copy is { IsCreated: true, HostPath: { IsWritable: true, Source: var path } })
+                yield return new($"path {path}", path, [copy.NodeId.Value], Copies: []);
     }
 
     /// <param name="Source">as in the mount, so one template stands for the volumes of all replicas</param>

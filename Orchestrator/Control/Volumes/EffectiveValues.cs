@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>The values that apply to a mount now. A service's labels override the cluster's volume failover, and both
@@ -5,10 +7,29 @@ namespace Orchestrator.Control.Volumes;
 public static class EffectiveValues
 {
     public static MountValues Of(StateSnapshot state, ServiceTask task, Mount mount) =>
-        Of(state, CurrentSpecOf(state, task), state.DataOf(task).Find(mount) ?? new());
+        Of(state, CurrentSpecOf(state, task), state.DataOf(task), mount, task.Slot);
 
     public static MountValues Of(StateSnapshot state, Service service, Mount mount) =>
-        Of(state, service.Spec, state.DataOf(service).Find(mount) ?? new());
+        Of(state, service.Spec, state.DataOf(service), mount);
+
+    /// <summary>A host path whose record lists the service keeps it there, unless the user has released it.</summary>
+    public static MountValues Of(StateSnapshot state, ServiceSpec spec, DataValues data, Mount mount, int slot = 1)
+    {
+        var host = HostMount.Of(spec, slot, mount);
+        var values = Of(state, spec, data.Find(mount) ?? new()
+        {
+            Source = mount.Source, Target = MountSources.Normalize(mount.Target),
+            Backing = host is null ? Backing.Managed : Backing.Host,
+        });
+        if (host is null || values is not { Scope: MountScope.Node, ScopeRow: not (MountRow.Stated or MountRow.Swarm) }
+            || PathCopies.OwnCopy(state, spec, host) is null)
+            return values;
+        return AsBound(values);
+    }
+
+    internal static MountValues AsBound(MountValues values) => values.LossRow is MountRow.Stated or MountRow.Cluster
+        ? values.With(MountScope.Shared, MountRow.Bound)
+        : values.With(MountScope.Shared, MountRow.Bound).With(FailoverPolicy.Never, MountRow.Bound);
 
     /// <inheritdoc cref="DataValues.OfUnnamed"/>
     public static MountValues OfUnnamed(StateSnapshot state, Service service, string container, string path) =>

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -123,8 +124,7 @@ public static class KeptVolumes
             .. VolumeMounts.Of(service.Spec, service.Id, copy.Owner.Slot).SelectMany(use => state.CopiesOf(use.Name))
                 .Where(other => other.IsBound || other.Slots.Contains(replica)).Select(other => other.NodeId),
         ];
-        if (HostPathPins.Of(state, service.Spec) is { } pin)
-            nodes.Add(pin.NodeId);
+        nodes.AddRange(PathCopies.Of(state, service.Spec, copy.Owner.Slot).Select(path => path.NodeId));
         return nodes;
     }
 

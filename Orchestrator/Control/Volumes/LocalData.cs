@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>The kind of data that a task mounts from its node's disk, from weakest to strongest tie.</summary>
@@ -29,7 +31,7 @@ public static class LocalData
         var spec = state.SpecOf(task);
         if (!state.HasMounts(spec))
             return LocalDataKind.None;
-        if (node is { } id && (HostPathPins.Of(state, spec)?.NodeId == id
+        if (node is { } id && (PathCopies.Of(state, spec, task.Slot).Exists(copy => copy.NodeId == id)
             || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(id)))))
             return LocalDataKind.Pinned;
         return spec.Template.AllMounts().Select(KindOf).DefaultIfEmpty().Max();

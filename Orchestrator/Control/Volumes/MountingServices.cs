@@ -20,7 +20,7 @@ internal sealed class MountingServices(StateSnapshot state, (Service Service, Se
 
     /// <summary>The slots that have data, by qualified service name. Parsed from names such as <c>db.1</c>.</summary>
     private ILookup<string, int> RecordedSlots => field ??= (
-        from copy in state.Volumes.Values
+        from copy in state.ManagedVolumes
         from slot in copy.Slots
         let dot = slot.LastIndexOf('.')
         select (Service: Namespaces.Qualify(copy.Namespace, slot[..dot]),

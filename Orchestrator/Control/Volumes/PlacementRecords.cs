@@ -1,8 +1,9 @@
+using Orchestrator.Core.Serialization;
+
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Records the node on which each replica last ran, to locate data that no volume object tracks, such as bind
-/// mounts. Each service has one <see cref="PlacementRecord"/>, which outlives the service. The record's <c>Pin</c>
-/// keeps the service on the node that has its relative bind mounts (<see cref="HostPathPins"/>). Pure.</summary>
+/// <summary>Records the node on which each replica last ran, to locate data that has no record, such as that of a path
+/// which each node has. Each service has one <see cref="PlacementRecord"/>, which outlives the service. Pure.</summary>
 public static class PlacementRecords
 {
     /// <summary>Bounds the size of a record. The node of a higher slot is known only from the task history.</summary>
@@ -19,19 +20,21 @@ public static class PlacementRecords
     {
         SortedDictionary<string, PlacementRecord>? changed = null; // most statuses change no record
         foreach (var task in tasks)
-        {
-            // The task's status confirms the pinned node, or shows that the files are missing there.
-            if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
-                HostPathPins.UpdateFrom(state, task, changed ??= new(StringComparer.Ordinal));
             if (HasRunWithUntrackedData(state, task))
                 RecordNodeOfSlot(state, task, changed ??= new(StringComparer.Ordinal), now);
-        }
         return changed is null ? [] : Changes(state, changed.Values, now);
     }
 
-    public static PlacementRecord RecordOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
-        state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
-        ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
+    public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
+
+    /// <summary>The nodes on which the service's replicas last ran, from slot 1 on.</summary>
+    public static IEnumerable<Node> NodesOf(StateSnapshot state, ServiceSpec spec) =>
+        (state.Placements.GetValueOrDefault(KeyOf(spec))?.Nodes ?? [])
+            .Take(int.CreateSaturating(Math.Max(1, AutoscaleOptions.MaxConcurrency(spec)))).Distinct()
+            .Select(id => state.Node(new NodeId(id))).OfType<Node>();
+
+    internal static PlacementRecord RecordOf(StateSnapshot state, string key, DateTimeOffset now) =>
+        state.Placements.GetValueOrDefault(key) ?? new() { ServiceName = key, Meta = ObjectMeta.New(now) };
 
     /// <summary>Excludes the tasks of global services and jobs, which have a fixed node instead of a slot.</summary>
     private static bool HasRunWithUntrackedData(StateSnapshot state, ServiceTask task) =>
@@ -43,12 +46,12 @@ public static class PlacementRecords
         StateSnapshot state, ServiceTask task, SortedDictionary<string, PlacementRecord> changed, DateTimeOffset now)
     {
         var spec = state.SpecOf(task);
-        var record = changed.GetValueOrDefault(HostPathPins.KeyOf(spec)) ?? RecordOf(state, spec, now);
+        var record = changed.GetValueOrDefault(KeyOf(spec)) ?? RecordOf(state, KeyOf(spec), now);
         var nodes = record.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - record.Nodes.Length)));
         var isRunningOrComplete = task.Status.State is TaskState.Running or TaskState.Complete;
         if (record.NodeOf(task.Slot) is null || (task.IsDesiredToRun() && isRunningOrComplete))
             record = record with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
-        changed[HostPathPins.KeyOf(spec)] = record;
+        changed[KeyOf(spec)] = record;
     }
 
     /// <summary>Writes the changed records. Above the limit, deletes the oldest records of removed services.</summary>
@@ -63,7 +66,7 @@ public static class PlacementRecords
                 excess++;
                 yield return Change.Create(record);
             }
-            else if (!HaveSameContent(stored, record) || now - stored.Meta.UpdatedAt > RefreshAfter)
+            else if (!Canonical.Same(stored, record) || now - stored.Meta.UpdatedAt > RefreshAfter)
                 yield return Change.Update(record with { Meta = record.Meta.Touched(now) });
         if (excess <= 0)
             yield break;
@@ -72,7 +75,4 @@ public static class PlacementRecords
             .OrderBy(record => record.Meta.UpdatedAt).Take(excess))
             yield return Change.Delete(record);
     }
-
-    private static bool HaveSameContent(PlacementRecord stored, PlacementRecord record) =>
-        stored.Nodes.SequenceEqual(record.Nodes) && (stored.Pin?.IsSameAs(record.Pin) ?? record.Pin is null);
 }

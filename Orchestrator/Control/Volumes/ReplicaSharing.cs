@@ -8,18 +8,25 @@ namespace Orchestrator.Control.Volumes;
 /// Otherwise each node has its own copy, as in Swarm mode. Pure.</summary>
 public static class ReplicaSharing
 {
-    public static bool IsDefault(StateSnapshot state, Service service, Mount mount) =>
-        IsDefault(state, service.Spec, WriterClaims.DefaultsOf(state, service), mount);
+    public static bool IsShared(StateSnapshot state, Service service, Mount mount) =>
+        IsShared(state, service.Spec, state.DataOf(service), () => WriterClaims.DefaultsOf(state, service), mount);
 
-    /// <summary>Replicas that write to one name expect to see each other's files. Database servers would corrupt them.
-    /// </summary>
-    public static bool IsDefault(StateSnapshot state, ServiceSpec spec, ResolvedDefaults defaults, Mount mount) =>
-        DataDefaults.ApplyToNew(spec) && !spec.Mode.IsGlobal && VolumeMounts.IsLocal(mount)
-        && !mount.Source.Contains("{{", StringComparison.Ordinal)
-        && spec.Template.AllMounts().Any(other => other.Source == mount.Source && !other.ReadOnly)
-        && VolumeFailover.Of(state, spec) == FailoverPolicy.Never
-        && defaults.Claims.IsEmpty && ServiceOptions.SingleWriter.Of(spec).IsEmpty && !StatesSpread(spec)
-        && !StatesServer(spec.Template.Container);
+    /// <summary>A database that its node reveals only after admission loses the table's scope, because its servers
+    /// would corrupt a shared copy.</summary>
+    /// <param name="defaults">with the claims that nodes have reported, which are costly to find</param>
+    public static bool IsShared(
+        StateSnapshot state, ServiceSpec spec, DataValues data, Func<ResolvedDefaults> defaults, Mount mount) =>
+        EffectiveValues.Of(state, spec, data, mount) is { Backing: Backing.Managed, Scope: MountScope.Shared } values
+        && (values.ScopeRow == MountRow.Stated || defaults().Claims.IsEmpty);
+
+    /// <summary>A fixed host port, or a limit for each node, leaves no room for all replicas on one.</summary>
+    public static bool NeedsSeveralNodes(ServiceSpec spec)
+    {
+        var hasFixedPort =
+            spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 });
+        var maxPerNode = hasFixedPort == true ? 1 : spec.Template.Placement?.MaxReplicasPerNode ?? 0;
+        return spec.Mode.IsGlobal || (maxPerNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > maxPerNode);
+    }
 
     /// <summary>The nodes whose copies have diverged already. Each keeps its copy, because choosing one would abandon
     /// the data in the others. A Docker volume without a record counts too, unless a copy was ever given up.</summary>
@@ -38,24 +45,4 @@ public static class ReplicaSharing
                 select (node.Id, node.Description.Hostname));
         return nodes.Count > 1 ? nodes : [];
     }
-
-    /// <summary>Other programs use /data/db too, so that path needs the report of a node. Services often share a file
-    /// of variables with their database, so only <c>PGDATA</c> counts, and only if it is on a writable mount.</summary>
-    private static bool StatesServer(ContainerSpec container)
-    {
-        container = container with
-        {
-            Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db"),
-        };
-        var mountsData = DataDirectory.Of(container, DatabaseKind.Postgres) is not null;
-        var env = container.Env
-            .RemoveAll(entry => !mountsData || !entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        return DatabaseServers.KindOf(container with { Env = env }) != DatabaseKind.None;
-    }
-
-    private static bool StatesSpread(ServiceSpec spec) =>
-        spec.Template.Placement is { MaxReplicasPerNode: > 0 } or { Spread.IsEmpty: false }
-        || spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Host) == true
-        || ServiceOptions.Strategy.Of(spec) == SchedulingStrategy.Spread
-        || PlacementLabels.Parsed(spec).All.Any(affinity => affinity.IsNegative);
 }

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Keeps a database on shared storage from failing over while its server may still run. A node that is down
@@ -63,11 +65,10 @@ public static class SharedDatabases
     {
         if (VolumeMounts.IsPerTask(mount) || !MountSources.MayContainData(mount.Source))
             return false;
-        if (MountPaths.HostPathOf(mount) is not { } path)
+        if (MountPaths.HostPathOf(mount) is null)
             return !VolumeDrivers.IsTmpfs(mount.Volume?.Driver)
                 && VolumeMounts.Of(state, task).Any(volume => volume.Mount == mount && !volume.IsLocalOn(node));
-        var boundPaths = HostPathPins.Of(state, state.SpecOf(task))?.Paths ?? [];
-        return VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never
-            || !boundPaths.Any(bound => MountSources.Overlap(bound.Source, path));
+        return EffectiveValues.Of(state, task, mount) is var values
+            && (values.OnLoss != FailoverPolicy.Never || !PathCopies.Binds(values));
     }
 }

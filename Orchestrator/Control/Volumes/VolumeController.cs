@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.
@@ -23,8 +25,7 @@ public sealed class VolumeController : IController
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
             Reconcile(state, changeSet, volume, node);
-        // Services that bind-mount host paths are pinned to a node ID. The pins follow a host that has rejoined.
-        Change[] changes = [.. changeSet.Changes, .. HostPathPins.AfterRejoin(state, node)];
+        Change[] changes = [.. changeSet.Changes, .. PathProgress.AfterRejoin(state, node, context.Now)];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 

@@ -5,7 +5,7 @@ public static class VolumeCopies
 {
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     public static IEnumerable<Volume> CopiesOf(this StateSnapshot state, string name) =>
-        state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value);
+        state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value).Where(copy => copy.HostPath is null);
 
     internal static IEnumerable<Volume> CopiesOn(this StateSnapshot state, string name, NodeId? node) =>
         state.Volumes.StartingWith($"{name}/{node?.Value}/").Select(pair => pair.Value);

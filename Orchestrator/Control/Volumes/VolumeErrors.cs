@@ -11,7 +11,7 @@ public static class VolumeErrors
     public static string TemplateProblem(StateSnapshot state, string ns, string template)
     {
         const int MaxNames = 20;
-        var names = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.DisplayName)
+        var names = state.ManagedVolumes.Where(copy => copy.Namespace == ns).Select(copy => copy.DisplayName)
             .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
         if (names.Length == 0)
             return $"no volume matches the template {template}";

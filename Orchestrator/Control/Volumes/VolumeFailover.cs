@@ -1,32 +1,41 @@
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
+/// <summary>Decides when a task may start without its local data. Pure.</summary>
 public static class VolumeFailover
 {
+    /// <summary>What the labels state for all mounts. A service's label overrides the cluster's.</summary>
     public static FailoverPolicy Of(StateSnapshot state, ServiceId service) => Of(state, state.Service(service)?.Spec);
 
+    /// <inheritdoc cref="Of(StateSnapshot, ServiceId)"/>
     /// <param name="spec">null for a removed service</param>
     public static FailoverPolicy Of(StateSnapshot state, ServiceSpec? spec)
     {
         if (spec is not null && ServiceOptions.VolumeFailover.IsSet(spec))
             return ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never;
-        return IsClusterDefault(state) || (spec is not null && HasOnlyCaches(state, spec))
-            ? FailoverPolicy.NodeLost
-            : FailoverPolicy.Never;
+        return IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
     }
 
-    /// <summary>By the Filesystem Hierarchy Standard, a program can regenerate what it stores in /var/cache. Sharing
-    /// that would put all replicas on one node, where they fail together.</summary>
-    private static bool HasOnlyCaches(StateSnapshot state, ServiceSpec spec) =>
-        spec.Mode.Replicas > 1 && spec.Template.HasMounts() && DataDefaults.ApplyToNew(spec)
-        && spec.Template.AllMounts().All(mount => mount.Type == MountType.Tmpfs
-            || (mount is { Type: MountType.Volume, ReadOnly: false }
-                && MountSources.IsWithin(MountSources.Normalize(mount.Target), "/var/cache")))
-        && !KeptVolumes.Of(state, spec).Any();
+    /// <summary>For the copy of one volume. It may be on a node's disk although its mount says otherwise, because
+    /// Docker ignores the driver options for an existing volume.</summary>
+    public static FailoverPolicy Of(StateSnapshot state, ServiceTask task, VolumeMount mount) =>
+        mount.Owner is null && EffectiveValues.Of(state, task, mount.Mount) is { Backing: Backing.Managed } values
+            ? values.OnLoss
+            : Of(state, task.ServiceId);
 
-    /// <summary>The task's volumes or bind mounts pin its replacement to the same node.</summary>
-    public static bool IsPinnedByData(StateSnapshot state, ServiceTask task) =>
-        LocalData.KindOf(state, task) == LocalDataKind.Pinned && Of(state, task.ServiceId) == FailoverPolicy.Never;
+    /// <summary>The task's volumes or host paths keep its replacement on the same node.</summary>
+    public static bool IsPinnedByData(StateSnapshot state, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        if (task.NodeId is not { } node || !state.HasMounts(spec))
+            return false;
+        return VolumeMounts.Of(state, task)
+                .Any(mount => mount.IsLocalOn(state.Node(node)) && Of(state, task, mount) == FailoverPolicy.Never)
+            || HostMount.AllOf(spec, task.Slot).Any(mount => PathCopies.OwnCopy(state, spec, mount)?.NodeId == node
+                && EffectiveValues.Of(state, task, mount.Mount) is { OnLoss: FailoverPolicy.Never } values
+                && PathCopies.Binds(values));
+    }
 
     public static bool IsClusterDefault(StateSnapshot state) =>
         ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);

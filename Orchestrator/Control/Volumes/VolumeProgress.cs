@@ -1,4 +1,5 @@
 using Orchestrator.Control.StoredData;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -24,7 +25,10 @@ public static class VolumeProgress
                 volumes.Put(locked with { Lock = held with { IsBroken = true } });
         RevealedDatabases.SplitCopies(state, volumes, tasks, now);
         new ImageVolumeReports(state, volumes, tasks, now).Apply();
-        return volumes.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now)); // where each replica ran
+        // Until host paths have records, both are stored in one row, and the path's change must not be lost.
+        var ofPaths = PathProgress.After(state, reported, now)
+            .UnionBy(PlacementRecords.AfterStatuses(state, reported, now), change => (change.Table, change.Key));
+        return volumes.Changes.Concat(ofPaths);
     }
 
     /// <param name="endedNow">collects tasks that were rejected or shut down, which the state does not show yet</param>
@@ -55,10 +59,10 @@ public static class VolumeProgress
             volumes.Delete(copy);
     }
 
-    private static bool HasCreatedContainer(ServiceTask task) => task.Status.Container is not null
+    internal static bool HasCreatedContainer(ServiceTask task) => task.Status.Container is not null
         || VolumeMounts.HasRun(task) || task.Status.Containers.Any(container => container.ContainerId.Length > 0);
 
-    private static bool IsRejectedOrShutDown(ServiceTask task) =>
+    internal static bool IsRejectedOrShutDown(ServiceTask task) =>
         task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
     /// <summary>Reassigns a replica to the copy on its new node. This waits until the replica has started there,

@@ -50,7 +50,7 @@ internal static class VolumeTriggers
     /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
     {
-        if (change.Snapshot.Placements.IsEmpty) // these records pin services to node IDs; there are none to transfer
+        if (change.Snapshot is { Placements.IsEmpty: true, Volumes.IsEmpty: true }) // no path is bound
             yield break;
         var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
         if (changed is { Count: 0 })

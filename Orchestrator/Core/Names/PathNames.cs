@@ -22,6 +22,9 @@ public static class PathNames
     /// <summary>For a path in a container: <c>shop_db.var.lib.db</c> for <c>/var/lib/db</c> of shop_db.</summary>
     public static string AnonymousVolumeOf(string service, string target) => Encode($"{service}.", $".{target}");
 
+    /// <summary>For the record of an absolute path: <c>host-path.srv.db</c> for <c>/srv/db</c>.</summary>
+    public static string OfHostPath(string path) => Encode("host-path.", $".{path}");
+
     /// <summary>The names that the path's volume can have: that of a file, then that of a folder.</summary>
     public static string[] VolumesOf(string stack, string path) =>
         [FileVolumeOf(stack, path), VolumeOrSecretOf(stack, path)];

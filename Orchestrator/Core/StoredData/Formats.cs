@@ -36,6 +36,9 @@ public static class Formats
     /// <summary>From this format on, nodes have no unencrypted overlay traffic that they have not allowed.</summary>
     public const int EncryptedOverlay = 21;
 
+    /// <summary>The values of mounts, and the records of host paths.</summary>
+    public const int MountValues = 21;
+
     /// <summary>The newest format. Raise it for every new kind or field: an older manager would skip an unknown field,
     /// and its state would diverge. Lower formats stay readable.</summary>
     public const int Current = 21;

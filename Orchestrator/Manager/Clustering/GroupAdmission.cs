@@ -106,7 +106,7 @@ internal sealed partial class GroupAdmission(
 
     private void CheckRole(string id)
     {
-        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw Admission.Removed(new NodeId(id));
+        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw Sessions.Admission.Removed(new(id));
         if (role != NodeRole.Manager)
             throw new RejectedException(403,
                 $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");

@@ -61,7 +61,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
                 await FrameStream.WriteFrameAsync(stream, new DataPathReport { Responding = [.. responding] }, ct);
         }),
         PathStreamRequest query => OutputOnly(async (stream, ct) =>
-            await FrameStream.WriteFrameAsync(stream, HostPaths.Examine(query.Paths), ct)),
+            await FrameStream.WriteFrameAsync(stream, HostPaths.Examine(query, agent.Clock.GetUtcNow()), ct)),
         UploadStreamRequest query when agent.Runtime is IVolumeRuntime volumes => OutputOnly(async (stream, ct) =>
         {
             if (await UploadExaminer.ExamineAsync(volumes, query, ct) is { } report)

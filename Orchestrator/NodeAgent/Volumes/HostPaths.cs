@@ -1,11 +1,19 @@
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
 /// <summary>Inspects the sources of bind mounts on this host, for a <see cref="PathStreamRequest"/>.</summary>
 internal static class HostPaths
 {
+    public static PathReport Examine(PathStreamRequest request, DateTimeOffset now) => Examine(request.Paths) with
+    {
+        // The final dot follows a symbolic link to a folder.
+        IsUnchanged = now - request.Period is { } since && !request.Paths.Any(path => new VolumeWriteCheck(
+            Directory.Exists(path) ? Path.Join(path, ".") : path, since, since, request.MountPoints).IsWritten()),
+    };
+
     public static PathReport Examine(IEnumerable<string> paths) => new()
     {
         HasAll = paths.All(HasContent), OnLocalDisk = paths.All(IsOnLocalDisk), HasMissing = !paths.All(Path.Exists),

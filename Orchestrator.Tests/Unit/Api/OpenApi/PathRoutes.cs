@@ -16,7 +16,11 @@ internal static class PathRoutes
         new("GET /swarmnet/v1/paths/nodes", "findPaths", "List the nodes that have host paths")
         {
             Description = "Also needs `use host-mount`. An empty folder does not count, nor does a node that does not respond.",
-            Parameters = [new("path", "An absolute path. Required; repeat it for nodes that have all of several paths.")],
+            Parameters =
+            [
+                new("path", "An absolute path. Required; repeat it for nodes that have all of several paths."),
+                new("changes", "`true` also reports whether the files of one bound path have changed."),
+            ],
             Response = RouteBody.Of(PathJson.Wire.PathNodesDto),
             Errors = [400],
         },

@@ -21,6 +21,15 @@ internal static class PathClient
             () => api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct), e => e.Status == 403) ?? new();
     }
 
+    /// <summary>Whether a bound path has stayed as it was when it was first deployed.</summary>
+    public static async Task<bool> IsPathUnchangedAsync(this ApiClient api, string path, CancellationToken ct)
+    {
+        var query = ApiQuery.With($"{Collection}/nodes", [("path", path), ("changes", "true")]);
+        return await OptionalCall.TryAsync(
+            () => api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct), e => e.Status == 403)
+            is { IsUnchanged: true };
+    }
+
     public static Task<BoundPathsDto> BindPathsAsync(
         this ApiClient api, PathBindRequestDto request, CancellationToken ct) =>
         api.PostAsync(

@@ -56,6 +56,8 @@ public static class PlacementLabels
     public static bool HasAffinities(ServiceSpec spec) =>
         ServiceOptions.Affinities.IsSet(spec) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);
 
+    public static bool HasAntiAffinity(ServiceSpec spec) => Parsed(spec).All.Any(affinity => affinity.IsNegative);
+
     internal static ParsedAffinities Parsed(ServiceSpec spec) =>
         HasAffinities(spec) ? Cache.GetValue(spec, ParsedAffinities.Of) : ParsedAffinities.None;
 

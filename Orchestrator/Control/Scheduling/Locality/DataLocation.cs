@@ -101,7 +101,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public bool RejectsAllNodes => IsAmbiguous || UnknownCopy is not null || LockReason is not null;
 
-    public string CliArguments => EngineNames.Arguments(Name);
+    public string CliArguments => Path?.CliArguments ?? EngineNames.Arguments(Name);
 
     public RejectionDetail Detail => new(LockReason ?? ToString(), Remedy);
 
@@ -125,7 +125,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
         .FirstOrDefault(node => node.IsReady && !IsOn(node.Id) && node.Description.Volumes?.Find(Name) is not null
             && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;
 
-    public override string ToString() => Path?.ToString()
-        ?? $"volume {EngineNames.DisplayName(Name)} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
+    public override string ToString() => (Path is null ? $"volume {EngineNames.DisplayName(Name)}" : $"path {Name}")
+        + $" is on {(Nodes.Length == 1 ? "node" : "nodes")} "
         + ShortList.Of([.. Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal)], MaxNamed);
 }

@@ -1,32 +1,34 @@
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>For error messages: names the node that has a service's bind mount paths, and how to change it.</summary>
-/// <param name="pin">that node and its paths; there is at least one path</param>
-public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPathPin pin)
+/// <summary>For messages: names the node that has a service's host path, and how to change it.</summary>
+/// <param name="hostname">identifies the node after it was removed</param>
+public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath path, NodeId node, string hostname)
 {
-    public string Hostname => state.Node(pin.NodeId)?.Description.Hostname ?? pin.Hostname;
+    public string Hostname => state.Node(node)?.Description.Hostname ?? hostname;
 
-    /// <summary>The path shown in messages. Prefers a writable one: data matters more than configuration.</summary>
-    public string Source => (pin.Paths.FirstOrDefault(path => path.IsWritable) ?? pin.Paths[0]).Source;
+    public string Source => path.Source;
+
+    public string CliArguments => ShellWords.Quote(Source) + Namespaces.Flag(spec.Namespace);
+
+    public static PathLocation Of(StateSnapshot state, ServiceSpec spec, Volume copy) =>
+        new(state, spec, copy.HostPath!, copy.NodeId, copy.Hostname);
 
     /// <param name="target">the node to move the paths to; null suggests a node that suits the service</param>
     public string Advice(NodeId? target = null)
     {
-        var node = target is { } id ? state.Node(id) : SuggestNode();
-        var name = node?.Description.Hostname;
+        var other = target is { } id ? state.Node(id) : SuggestNode();
+        var name = other?.Description.Hostname;
         // A host that has joined again shares its name with its old node, so only the node ID is unambiguous.
-        var argument = name == Hostname ? node!.Key : name ?? "NODE";
-        var files = pin.HasProjectPaths ? "the project folder" : "the files";
-        return $"copy {files} to {name ?? "another node"}, then run swarmnet volume reset --node "
-            + $"{argument} {ShellWords.Quote(Source)}{Namespaces.Flag(spec.Namespace)}";
+        var argument = name == Hostname ? other!.Key : name ?? "NODE";
+        var files = path.Name.Length > 0 ? "the project folder" : "the files";
+        return $"copy {files} to {name ?? "another node"}, then run swarmnet volume reset --node {argument} "
+            + CliArguments;
     }
+
+    public override string ToString() => $"path {Source} is on node {Hostname}";
 
     /// <summary>Prefers the same host, if it has joined again as a new node.</summary>
     private Node? SuggestNode() => state.Nodes.Values
-        .Where(node => node.Id != pin.NodeId && node.IsSchedulable && NodeEligibility.Allows(node, spec))
-        .MinBy(node => node.Description.Hostname != Hostname);
-
-    public override string ToString() => pin.Paths.Length == 1
-        ? $"path {Source} is on node {Hostname}"
-        : $"path {Source} and {pin.Paths.Length - 1} more are on node {Hostname}";
+        .Where(other => other.Id != node && other.IsSchedulable && NodeEligibility.Allows(other, spec))
+        .MinBy(other => other.Description.Hostname != Hostname);
 }

@@ -27,17 +27,14 @@ internal sealed class PreferredNodes(
         // 3. The task's own volumes.
         if (ownVolumes.Count > 0)
             return ownVolumes.SelectMany(volume => volume.Nodes).Select(node => node.Id);
-        // 4. The bind mounts of a service that shares volumes or a network with this one. A pin without paths says so.
-        if (HostPathPins.StoredFor(state, state.SpecOf(task)) is { Paths.IsEmpty: true } pin)
-            return [pin.NodeId];
-        // 5. The bind mounts of a dependent.
-        if (dependents.PinnedNodes(task.ServiceId).Any())
-            return dependents.PinnedNodes(task.ServiceId);
-        // 6. Other services that use the same tmpfs or o=bind volume. The cluster stores no records of such volumes.
+        // 4. The host paths of a dependent.
+        if (dependents.NodesOfPaths(task.ServiceId).Any())
+            return dependents.NodesOfPaths(task.ServiceId);
+        // 5. Other services that use the same tmpfs or o=bind volume. The cluster stores no records of such volumes.
         // Data that the task may have left on its last node matters more than these services' present node.
         if (!CanReturnToData(task) && untrackedVolumes.NodesOfOtherUsers(task).Any())
             return untrackedVolumes.NodesOfOtherUsers(task);
-        // 7. The slot's last node.
+        // 6. The slot's last node.
         return history.LastNodeOf(task) is { } lastNode && PrefersLastNode(task) ? [lastNode] : [];
     }
 

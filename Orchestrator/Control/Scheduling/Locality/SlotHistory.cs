@@ -36,5 +36,5 @@ internal sealed class SlotHistory(StateSnapshot state)
         && state.ReplacedTaskOf(task) is { Status.State: TaskState.Rejected } previous
         && previous.NodeId == node && previous.Revision == task.Revision;
 
-    private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
+    private string ServiceNameOf(ServiceTask task) => PlacementRecords.KeyOf(state.SpecOf(task));
 }

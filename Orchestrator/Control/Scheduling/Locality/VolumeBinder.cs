@@ -17,8 +17,7 @@ internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSe
             return null;
         if (VolumeMounts.SlotOf(state, task) is not { } slot) // a global task has no slot to record
             return changeSet.Put(active ?? NewCopy(task, mount.Name, node));
-        var policy = VolumeFailover.Of(state, task.ServiceId);
-        var data = finder.Locate(task, mount, policy);
+        var data = finder.Locate(task, mount, VolumeFailover.Of(state, task, mount));
         var failsOver = !data.Nodes.IsEmpty && !data.IsOn(node.Id);
         var copy = active ?? (failsOver ? FailoverCopy(task, mount.Name, node) : NewCopy(task, mount.Name, node));
         if (failsOver)
@@ -30,14 +29,14 @@ internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSe
         // After a failover, the slot stays with its old copy until the new task runs.
         if (changeSet.OfSlot(mount.Name, slot) is not null)
             return changeSet.Put(copy);
-        if (BecomesBound(task, mount, policy))
+        if (BecomesBound(task, mount))
             copy = copy with { IsPerNode = false };
         return changeSet.Put(copy with { Slots = copy.Slots.Add(slot) });
     }
 
     /// <summary>The first copy that a slot uses becomes bound, unless each node gets its own.</summary>
-    private bool BecomesBound(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
-        !finder.UsesCopyPerNode(task, mount, policy)
+    private bool BecomesBound(ServiceTask task, VolumeMount mount) =>
+        !finder.UsesCopyPerNode(task, mount)
         && !changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound || VolumeCopyFinder.IsUsedBySlots(copy));
 
     /// <summary>A task must start empty after a reset. So the copy gets a Docker name of its own if the plain name

@@ -18,7 +18,7 @@ internal sealed class VolumeBlockers(StateSnapshot state, VolumeChangeSet change
             return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount)
-                && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task)) is { } reason)
+                && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task, mount)) is { } reason)
                 return Blocked(mount.Name, reason);
         return null;
 
@@ -30,22 +30,23 @@ internal sealed class VolumeBlockers(StateSnapshot state, VolumeChangeSet change
     {
         foreach (var mount in mounts)
             foreach (var copy in changeSet.CopiesOf(mount.Name))
-                if (copy is { IsActive: true, Lock.StopsTasks: true } && MayUse(task, copy))
+                if (copy is { IsActive: true, Lock.StopsTasks: true } && MayUse(task, mount, copy))
                     return copy;
         return null;
     }
 
     /// <summary>A global task uses its node's copy. A replica uses its slot's copy, but may use any copy if its slot
     /// has none or if it can fail over.</summary>
-    private bool MayUse(ServiceTask task, Volume copy)
+    private bool MayUse(ServiceTask task, VolumeMount mount, Volume copy)
     {
         if (IsGlobal(task))
             return task.PinnedNode == copy.NodeId;
         var slotCopy = changeSet.OfSlot(copy.Name, state.NameOf(task));
-        return slotCopy is null || slotCopy.Id == copy.Id || MayFailOver(task);
+        return slotCopy is null || slotCopy.Id == copy.Id || MayFailOver(task, mount);
     }
 
     private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null;
 
-    private bool MayFailOver(ServiceTask task) => VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
+    private bool MayFailOver(ServiceTask task, VolumeMount mount) =>
+        VolumeFailover.Of(state, task, mount) != FailoverPolicy.Never;
 }

@@ -5,11 +5,9 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// <summary>Decides which copy of a named volume a replica (slot) uses. A <see cref="Volume"/> is the record of one
 /// node's copy, and is active until it is replaced or removed. Either each node has an independent copy, or one copy is
 /// bound: all tasks then run on its node, as with a local PersistentVolume.</summary>
-internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet changeSet)
+internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet changeSet, VolumeSharing sharing)
 {
-    private readonly VolumeSharing _sharing = new(state);
-
-    private ReportedVolumes Reported => field ??= new(state, changeSet, _sharing);
+    private ReportedVolumes Reported => field ??= new(state, changeSet, sharing);
 
     /// <summary>The nodes that have the task's data for one mount. If there are none, it may run anywhere.</summary>
     public VolumeLocation Locate(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
@@ -26,17 +24,16 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         if (copies.Count == 0 && Reported.WithDriverOptions(mount.Name) is { } withOptions)
             return withOptions;
 
-        // 3. The task joins the bound copy, which has the data. If several replicas of its service mount this name, the
-        // task joins only if it may not fail over. With failover, rule 4 gives each replica its own node's copy.
+        // 3. The task joins the bound copy, which has the data, unless a user has given each node its own.
         var isOnlyUserInService = !IsSharedByReplicas(task, mount);
-        var joinsBoundCopy = isOnlyUserInService || policy == FailoverPolicy.Never;
+        var joinsBoundCopy = isOnlyUserInService || StatedScopeOf(task, mount) != MountScope.Node;
         if (joinsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOf(mount, [bound]);
 
         // 4. Each replica starts a copy on whichever node it gets. If the replicas should share one copy but have
         // several already, it takes one of those.
-        if (UsesCopyPerNode(task, mount, policy))
-            return new(mount.Name, SharesByDefault(task, mount) ? [.. SeparateCopies(task, mount)] : []);
+        if (UsesCopyPerNode(task, mount))
+            return new(mount.Name, SharesOneCopy(task, mount) ? [.. SeparateCopies(task, mount)] : []);
 
         // 5. On the volume's first use, the task adopts a Docker volume of that name if a node has one already.
         if (!copies.Any(WasUsed))
@@ -44,35 +41,32 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
 
         // 6. The volume has been used, but no copy is bound. A task that expects one copy goes to a node where other
         // replicas or services have data, if any. Any other task may start its own copy.
-        var expectsOneCopy =
-            isOnlyUserInService || SharesByDefault(task, mount) || ContainerOptions.IsSingleCopy(mount.Mount);
+        var expectsOneCopy = isOnlyUserInService || SharesOneCopy(task, mount);
         return expectsOneCopy ? LocationOf(mount, copies.Where(IsUsedBySlots)) : Anywhere(mount);
     }
 
     /// <summary>A task without data in the volume should run where the other services that mount it run, or could run.
     /// Otherwise each service would get a separate copy.</summary>
-    public IEnumerable<NodeId> NodesToShareWithOtherServices(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    public IEnumerable<NodeId> NodesToShareWithOtherServices(ServiceTask task, VolumeMount mount)
     {
-        if (!VolumeMounts.IsLocal(mount.Mount) || UsesCopyPerNode(task, mount, policy))
+        if (!VolumeMounts.IsLocal(mount.Mount) || UsesCopyPerNode(task, mount))
             return [];
         var active = changeSet.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
         if (active.Length == 0)
-            return _sharing.NodesFor(mount.Name, changeSet);
+            return state.Service(task.ServiceId) is { } service ? sharing.NodesFor(service, changeSet) : [];
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
-    /// <summary>Whether replicas that share a volume name each use their own node's copy. Without failover, they use
-    /// one bound copy if the mount asks for it, if a single-replica service mounts the volume too, or by
-    /// <see cref="ReplicaSharing"/>.</summary>
-    public bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    /// <summary>Whether replicas that share a volume name each use their own node's copy. Without a stated scope, they
+    /// use one bound copy if any service that mounts the volume needs that.</summary>
+    public bool UsesCopyPerNode(ServiceTask task, VolumeMount mount)
     {
         if (!IsSharedByReplicas(task, mount))
             return false;
-        if (policy != FailoverPolicy.Never)
-            return true;
-        if (ContainerOptions.IsSingleCopy(mount.Mount) || _sharing.HasSingleReplicaUser(mount.Name))
-            return false;
-        return !_sharing.HasSharingUser(mount) || SeparateCopies(task, mount).Count > 0;
+        if (StatedScopeOf(task, mount) is { } stated)
+            return stated == MountScope.Node;
+        return !sharing.HasSingleReplicaUser(mount.Name)
+            && (!sharing.HasSharingUser(mount) || SeparateCopies(task, mount).Count > 0);
     }
 
     public static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
@@ -82,8 +76,13 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
 
-    private bool SharesByDefault(ServiceTask task, VolumeMount mount) =>
-        state.Service(task.ServiceId) is { } service && ReplicaSharing.IsDefault(state, service, mount.Mount);
+    private bool SharesOneCopy(ServiceTask task, VolumeMount mount) =>
+        state.Service(task.ServiceId) is { } service && ReplicaSharing.IsShared(state, service, mount.Mount);
+
+    private MountScope? StatedScopeOf(ServiceTask task, VolumeMount mount) =>
+        EffectiveValues.Of(state, task, mount.Mount) is { ScopeRow: MountRow.Stated or MountRow.Cluster } values
+            ? values.Scope
+            : null;
 
     private List<(NodeId Id, string Hostname)> SeparateCopies(ServiceTask task, VolumeMount mount) =>
         ReplicaSharing.NodesWithSeparateCopies(state, state.SpecOf(task), mount.Name, changeSet.CopiesOf(mount.Name));

@@ -3,8 +3,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Finds the nodes that a task requires because of its local data, for one scheduling cycle, and adds its
-/// <see cref="PreferredNodes"/>. A <see cref="Volume"/> is one node's copy of a named volume. A slot is a replica, such
-/// as <c>db.1</c>. A <see cref="HostPathPin"/> keeps a service on the node with the files of its bind mounts.</summary>
+/// <see cref="PreferredNodes"/>. A <see cref="Volume"/> is one node's copy of a volume or host path. A slot is a
+/// replica, such as <c>db.1</c>.</summary>
 /// <remarks>The <see cref="FailoverPolicy"/> says when a task may start without its data. With Never, the nodes that
 /// have the data are required. With NodeLost, they are required unless the task must leave them. With Always, they are
 /// only preferred.</remarks>
@@ -12,90 +12,81 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this cycle
     private readonly UntrackedSharing _untracked = new(state);
-    private readonly DependentData _dependents = new(state);
-    private readonly OpenPins _openPins = new(state);
+    private readonly PathLocator _paths = new(state, now);
     private bool? _isAnyDumpLoading;
 
     public SlotHistory History { get; } = new(state);
 
     public VolumeBlockers Blockers => field ??= new(state, _changeSet, now);
 
-    private VolumeCopyFinder Finder => field ??= new(state, _changeSet);
+    private DependentData Dependents => field ??= new(state, _paths);
+
+    private VolumeSharing Sharing => field ??= new(state, _paths);
+
+    private VolumeCopyFinder Finder => field ??= new(state, _changeSet, Sharing);
 
     private VolumeBinder Binder => field ??= new(state, _changeSet, Finder);
 
-    private PreferredNodes Preferred => field ??= new(state, History, _dependents, _untracked);
+    private PreferredNodes Preferred => field ??= new(state, History, Dependents, _untracked);
 
     /// <summary>Whether local data may affect the placement: the service's own, or that of another service with which
     /// it must share a node, because one uses the other's network or volumes.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        state.HasMounts(spec) || HostPathPins.StoredFor(state, spec) is not null
-        || _dependents.HasVolume(service) || _dependents.PinnedNodes(service).Any() || MayAwaitDumpRestore(spec);
+        state.HasMounts(spec)
+        || Dependents.HasVolume(service) || Dependents.NodesOfPaths(service).Any() || MayAwaitDumpRestore(spec);
 
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
         if (Blockers.Of(task) is { } blocked) // a backup, restore or move keeps the task off all nodes
             return blocked;
-        var isGlobal = task.PinnedNode is not null; // unrelated to HostPathPin
-        if (isGlobal || !AppliesTo(task.ServiceId, spec))
+        if (task.PinnedNode is not null || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
 
-        var policy = VolumeFailover.Of(state, task.ServiceId);
-        var (withData, nodesToShare) = (new List<VolumeLocation>(), new List<NodeId>());
+        var (required, preferred, hasNewData) = (new List<VolumeLocation>(), new List<VolumeLocation>(), false);
+        List<NodeId> nodesToShare = [];
         foreach (var mount in VolumeMounts.Of(state, task))
         {
-            var volume = Finder.Locate(task, mount, policy);
+            var policy = VolumeFailover.Of(state, task, mount);
             if (policy == FailoverPolicy.Never && MayLeaveBehind(task, mount))
                 continue;
-            if (volume.Nodes.Any(node => !FailsOverFrom(node.Id, task, policy)))
-                withData.Add(volume);
-            else // the task has no data in this volume yet, or leaves it behind
-                nodesToShare.AddRange(Finder.NodesToShareWithOtherServices(task, mount, policy));
+            if (!TryAdd(Finder.Locate(task, mount, policy), policy))
+                nodesToShare.AddRange(Finder.NodesToShareWithOtherServices(task, mount));
         }
-        if (policy == FailoverPolicy.Always)
-            return new(Required: [], Preferred.Of(task, ownVolumes: withData, fallback: nodesToShare));
-        if (RequiredBindMounts(task, spec, policy) is { } paths)
-            withData.Add(paths);
-        return new(Required: [.. withData], Preferred.Of(task, ownVolumes: [], fallback: nodesToShare));
+        foreach (var (path, policy) in _paths.Locate(task))
+            if (!required.Exists(other => other.Path is not null && path?.Nodes.SequenceEqual(other.Nodes) == true))
+                hasNewData |= !TryAdd(path, policy);
+        if (required.Exists(one => one.Nodes.Length == 1)) // other data decides between the nodes with content
+            required = required.ConvertAll(one => one.Path is null ? one : one with { IsAmbiguous = false });
+        if (hasNewData && state.Service(task.ServiceId) is { } service)
+            nodesToShare.AddRange(Sharing.NodesFor(service, _changeSet));
+        return new([.. required], Preferred.Of(task, ownVolumes: preferred, fallback: nodesToShare));
+
+        // False if the task has no data there yet, or leaves it behind.
+        bool TryAdd(VolumeLocation? location, FailoverPolicy policy)
+        {
+            if (location is null || location.Nodes.All(node => FailsOverFrom(node.Id, task, policy)))
+                return false;
+            (policy == FailoverPolicy.Always ? preferred : required).Add(location);
+            return true;
+        }
     }
 
     /// <summary>Whether the slot has never run, and mounts a volume or an absolute path without a node yet.</summary>
-    public bool HasNewData(ServiceTask task) => History.LastTaskOf(task) is null && (HasNewPath(state.SpecOf(task))
+    public bool HasNewData(ServiceTask task) => History.LastTaskOf(task) is null && (_paths.HasNewPath(task)
         || VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0));
-
-    /// <inheritdoc cref="OpenPins.Place"/>
-    public ImmutableArray<PlacementRecord> Pin(ServiceTask task, Node node) =>
-        _openPins.Place(state.SpecOf(task), node);
 
     /// <summary>Records that the task's data is on the node. Store the result together with the placement.</summary>
     public ImmutableArray<Volume> Bind(ServiceTask task, Node node)
     {
         _untracked.Place(task, node.Id);
-        return [.. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>()];
+        return
+        [
+            .. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>(),
+            .. _paths.Bind(task, node),
+        ];
     }
-
-    private VolumeLocation? RequiredBindMounts(ServiceTask task, ServiceSpec spec, FailoverPolicy policy)
-    {
-        if (HostPathPins.Of(state, spec) is not { } pin || FailsOverFrom(pin.NodeId, task, policy))
-            return null;
-        if (policy == FailoverPolicy.Never && IsWrongGuess(pin, spec))
-            return null;
-        var path = new PathLocation(state, spec, pin);
-        var nodes = _openPins.NodesFor(spec, pin)
-            .Select(id => (id, state.Node(id)?.Description.Hostname ?? path.Hostname));
-        return new VolumeLocation(path.Source, [.. nodes]) { Path = path };
-    }
-
-    private bool HasNewPath(ServiceSpec spec) => spec.HasSafeDefaults && AbsolutePaths.MayPin(spec).Any()
-        && HostPathPins.Of(state, spec) is not ({ IsConfirmed: true } or { HasProjectPaths: true });
-
-    /// <summary>A pin is only a guess until a task has run on its node, or a user has chosen the node. The guess is
-    /// wrong if the node fails the placement constraints, unless a task is starting there.</summary>
-    private bool IsWrongGuess(HostPathPin pin, ServiceSpec spec) =>
-        !pin.IsConfirmed && state.Node(pin.NodeId) is { } node && !NodeEligibility.Allows(node, spec)
-        && !HostPathPins.MayBeWritten(state, spec, pin);
 
     private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) => mount.Owner is not null
         && state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>

@@ -2,8 +2,8 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Tracks which services mount the same volumes, so that a first placement suits all of them.</summary>
-internal sealed class VolumeSharing(StateSnapshot state)
+/// <summary>Tracks which services mount the same data, so that a first placement suits all of them.</summary>
+internal sealed class VolumeSharing(StateSnapshot state, PathLocator paths)
 {
     private ILookup<string, Service> ServicesByVolume => field ??= (
         from service in state.Services.Values
@@ -14,29 +14,39 @@ internal sealed class VolumeSharing(StateSnapshot state)
     public bool HasSingleReplicaUser(string name) => ServicesByVolume[name]
         .Any(service => !service.Spec.Mode.IsGlobal && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
-    /// <summary>The replicas of a service share one copy by default, so its other users must not split it.</summary>
-    public bool HasSharingUser(VolumeMount volume) =>
-        ServicesByVolume[volume.Name].Any(service => ReplicaSharing.IsDefault(state, service, volume.Mount));
+    /// <summary>The replicas of a service share one copy, so its other users must not split it.</summary>
+    public bool HasSharingUser(VolumeMount volume) => ServicesByVolume[volume.Name].Any(service =>
+        service.Spec.Template.AllMounts()
+            .Any(mount => mount.Source == volume.Mount.Source && ReplicaSharing.IsShared(state, service, mount)));
 
     public bool HasGlobalUser(string name) => ServicesByVolume[name].Any(service => service.Spec.Mode.IsGlobal);
 
-    /// <summary>The nodes that suit all services linked to this volume by shared volumes; empty for any node.</summary>
+    /// <summary>The nodes that suit all services linked to this one by shared volumes and host paths; empty for any
+    /// node.</summary>
     /// <param name="changeSet">the volumes, including those that the current scheduling decision has placed</param>
-    public IEnumerable<NodeId> NodesFor(string name, VolumeChangeSet changeSet)
+    public IEnumerable<NodeId> NodesFor(Service service, VolumeChangeSet changeSet)
     {
-        var names = new List<string> { name };
-        var services = new Dictionary<ServiceId, ServiceSpec>();
-        for (var at = 0; at < names.Count; at++) // a breadth-first search over volumes and their non-global services
-            foreach (var service in ServicesByVolume[names[at]])
-                if (!service.Spec.Mode.IsGlobal && services.TryAdd(service.Id, service.Spec))
-                    names.AddRange([.. LocalVolumesOf(service).Except(names)]);
-        if (services.Count < 2)
-            return [];
-        // A bound volume, like a local PersistentVolume, already ties all these services to its node.
-        if (names.SelectMany(changeSet.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)
-            return [bound.NodeId];
-        return state.Nodes.Values.Where(node => services.Values.All(spec => NodeEligibility.Allows(node, spec)))
-            .Select(node => node.Id);
+        List<Service> linked = [service];
+        HashSet<ServiceId> known = [service.Id];
+        for (var at = 0; at < linked.Count; at++) // a breadth-first search
+            linked.AddRange(
+            [
+                .. LocalVolumesOf(linked[at]).SelectMany(name => ServicesByVolume[name])
+                    .Concat(paths.NeighborsOf(linked[at]))
+                    .Where(other => !other.Spec.Mode.IsGlobal && known.Add(other.Id)),
+            ]);
+
+        // Data that has a node already ties all these services to it.
+        var taken = linked.SelectMany(LocalVolumesOf).SelectMany(changeSet.CopiesOf).Where(copy => copy.IsBound)
+            .Select(copy => copy.NodeId).Concat(linked.SelectMany(paths.NodesOf)).Take(1).ToList();
+        if (linked.Count > 1 && taken.Count > 0)
+            return taken;
+        var allowed = state.Nodes.Values.Where(node => linked.TrueForAll(one => NodeEligibility.Allows(node, one.Spec)))
+            .Select(node => node.Id).ToList();
+        var withPaths = allowed.FindAll(node => linked.TrueForAll(one => paths.WereFoundOn(one, node)));
+        if (withPaths.Count > 0 && withPaths.Count < allowed.Count)
+            return withPaths;
+        return linked.Count > 1 ? allowed : [];
     }
 
     /// <summary>When the newest service of the same stack was created; null outside a stack.</summary>

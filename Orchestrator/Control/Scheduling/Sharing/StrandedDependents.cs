@@ -9,7 +9,7 @@ internal static class StrandedDependents
     /// <summary>For each source service, the schedulable nodes on which such a task waits for it.</summary>
     public static ILookup<ServiceId, NodeId> NodesBySource(StateSnapshot state) => (
         from service in state.Services.Values
-        where state.HasMounts(service.Spec) && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never
+        where state.HasMounts(service.Spec)
         from source in SharedTasks.SourcesOf(service, state)
         from task in state.TasksOf(service.Id).Values.Where(state.IsUnscheduled)
         from node in DataNodesOf(state, task)
@@ -19,6 +19,7 @@ internal static class StrandedDependents
 
     private static IEnumerable<NodeId> DataNodesOf(StateSnapshot state, ServiceTask task) =>
         from mount in VolumeMounts.Of(state, task)
+        where VolumeFailover.Of(state, task, mount) == FailoverPolicy.Never
         from copy in CurrentCopies.Of(state, mount.Name)
         where copy.Slots.Contains(state.NameOf(task))
         select copy.NodeId;

@@ -1,3 +1,5 @@
+using Orchestrator.Core.StoredData;
+
 namespace Orchestrator.Core.Model;
 
 /// <summary>Records the node on which each replica of a service last ran, to locate data that no <see cref="Volume"/>
@@ -11,7 +13,7 @@ public sealed record PlacementRecord : StoreObject
     /// <summary>Node ids, from slot 1; empty for a slot that has not run.</summary>
     [Key(2)] public ImmutableArray<string> Nodes { get; init; } = [];
 
-    /// <summary>The node with the service's relative bind mounts (project paths); null if there are none.</summary>
+    /// <summary>Null once the cluster has the format in which host paths have records of their own.</summary>
     [Key(3)] public HostPathPin? Pin { get; init; }
 
     public string Namespace => ServiceName[..Math.Max(0, ServiceName.IndexOf('/', StringComparison.Ordinal))];

@@ -22,8 +22,8 @@ public sealed record MountValues
     [Key(8)] public MountRow LossRow { get; init; }
     [Key(9)] public MountContent Content { get; init; }
 
-    /// <summary>Where a new host path was found, unless that was on all nodes or none. Only a task whose path has no
-    /// record goes by this.</summary>
+    /// <summary>The nodes on which a new host path had content, or else existed while others lacked it. It counts
+    /// only until the path has a record.</summary>
     [Key(10)] public ImmutableArray<NodeId> FoundOn { get; init; } = [];
 
     /// <summary>The path has content on <see cref="FoundOn"/>. Otherwise it is an empty folder there.</summary>

@@ -5,6 +5,13 @@ namespace Orchestrator.Core.Model;
 public sealed record PathStreamRequest : StreamRequest
 {
     [Key(0)] public ImmutableArray<string> Paths { get; init; } = [];
+
+    /// <summary>Requests <see cref="PathReport.IsUnchanged"/> for this period, which ends now. It is no time, because
+    /// the node's clock may differ.</summary>
+    [Key(1)] public TimeSpan? Period { get; init; }
+
+    /// <summary>Relative to the paths. The engine creates these, which is no change.</summary>
+    [Key(2)] public ImmutableArray<string> MountPoints { get; init; } = [];
 }
 
 [MessagePackObject]
@@ -23,4 +30,7 @@ public sealed record PathReport
 
     /// <summary>All paths lead to one file or folder, as through symbolic links.</summary>
     [Key(3)] public bool AreSame { get; init; }
+
+    /// <summary>No file was written, added or deleted in the request's period.</summary>
+    [Key(4)] public bool IsUnchanged { get; init; }
 }

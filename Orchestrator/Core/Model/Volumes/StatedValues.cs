@@ -32,7 +32,12 @@ public static class StatedValues
         foreach (var item in ServiceOptions.Storage.Of(spec))
             if (item.Target == values.Target)
                 values = Apply(item, values);
-        return values;
+        var isRestated = values is { ScopeRow: MountRow.Stated } or { BackingRow: MountRow.Stated };
+        if (!isRestated || values.Source.Length == 0 || values.LossRow is MountRow.Stated or MountRow.Cluster)
+            return values;
+        // The table's choice was made for another scope or backing.
+        var isEverywhere = values is { Backing: Backing.Remote } or { Backing: Backing.Host, Scope: MountScope.Node };
+        return values.With(isEverywhere ? FailoverPolicy.NodeLost : FailoverPolicy.Never, MountRow.Default);
     }
 
     /// <summary>With volume failover, the tasks use the files of whichever node they get.</summary>

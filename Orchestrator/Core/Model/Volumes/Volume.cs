@@ -67,6 +67,10 @@ public sealed record Volume : StoreObject, INamespaced
     /// <summary>Null unless the managers keep the volume for a <c>VOLUME</c> path of a replica's image.</summary>
     [Key(19)] public ImageVolumeOwner? Owner { get; init; }
 
+    /// <summary>Null for a Docker volume. The copy of a host path is the node's own file or folder, and its
+    /// <see cref="Slots"/> have one entry for each service that is bound to it.</summary>
+    [Key(24)] public HostPath? HostPath { get; init; }
+
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a
     /// counter would repeat after the cluster is restored from a backup.</summary>

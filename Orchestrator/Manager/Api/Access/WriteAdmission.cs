@@ -3,6 +3,7 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
@@ -32,16 +33,17 @@ internal static class WriteAdmission
         NetworkPolicyChecks.Admit(state, changes);
         BypassAdmission.Admit(manager, state, changes);
         changes = changes.AddRange(ReleasedRuleAdmission.Admit(manager, state, changes));
-        changes = StackRetention.WithCleanup(state, AdmitServices(state, changes));
+        changes = StackRetention.WithCleanup(state, AdmitServices(state, changes, manager.PathSearch.Known));
         changes = [.. changes, .. RouteSequences.Advance(state, changes.Select(one => one.Value).OfType<Service>())];
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }
 
     /// <summary>The part that dry runs share with real writes.</summary>
     /// <inheritdoc cref="Admit"/>
-    public static ImmutableArray<Change> AdmitServices(StateSnapshot state, ImmutableArray<Change> changes)
+    public static ImmutableArray<Change> AdmitServices(
+        StateSnapshot state, ImmutableArray<Change> changes, IReadOnlyDictionary<string, PathFacts>? facts = null)
     {
-        changes = DefaultsAdmission.Admit(state, changes);
+        changes = DefaultsAdmission.Admit(state, changes, facts);
         if (SecondWriters.Problem(state, changes) is { } problem)
             throw ApiException.Conflict(problem);
         foreach (var service in changes.Select(change => change.Value).OfType<Service>())

@@ -30,7 +30,7 @@ internal static class BackupAuthorization
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
         if (ServicePrivileges.IsExempt(manager.Caller)) // the administrator may exec into every task, now and later
             return [BackupSettings.AnyAccess];
-        var tasks = state.Volumes.Values.Where(volume => SlotTemplates.Matches(pattern, volume.DisplayName))
+        var tasks = state.ManagedVolumes.Where(volume => SlotTemplates.Matches(pattern, volume.DisplayName))
             .SelectMany(volume => VolumeLocks.UsersOf(state, volume)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireTaskAccess(manager, state, task);

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Backups;
@@ -14,7 +15,7 @@ internal static class BackupCoverage
     {
         var catalog = new BackupCatalog(state);
         List<Volume> withoutPolicy = [], neverBackedUp = [], onSameHost = [];
-        var volumes = state.Volumes.Values.Where(volume => volume is { IsActive: true, IsCreated: true });
+        var volumes = state.ManagedVolumes.Where(volume => volume is { IsActive: true, IsCreated: true });
         foreach (var volume in volumes.DistinctBy(volume => volume.Name))
         {
             var last = catalog.BackupsOf(volume.Namespace, catalog.BackupNameOf(volume.Namespace, volume.DisplayName))
@@ -32,8 +33,9 @@ internal static class BackupCoverage
         const string DataLoss = "the data is lost with its node or disk";
         const string S3Flags = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
             + "--secret-key-secret NAME";
-        var paths = state.Services.Values.SelectMany(service => HostPathPins.Of(state, service.Spec)?.Paths ?? [])
-            .Where(path => path.IsWritable).Select(path => path.Source).Distinct().Take(MaxNames).ToList();
+        var paths = state.Services.Values.SelectMany(service => PathCopies.Of(state, service.Spec))
+            .Select(copy => copy.HostPath!).Where(path => path.IsWritable).Select(path => path.Source).Distinct()
+            .Take(MaxNames).ToList();
         if (paths.Count > 0)
             yield return new(Severity.Warn, BackupProblems.Check,
                 $"backups do not cover the bind mounts {string.Join(", ", paths)}", DataLoss,

@@ -83,7 +83,12 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             throw ApiException.Bad("the namespace default cannot be removed");
         await context.RequireManager(http).CommitAndRespondAsync(http, state =>
         {
-            var history = StackRetention.DeleteAll(state.In(name));
+            // Users cannot list the records of host paths, so those must not block the removal.
+            Change[] history =
+            [
+                .. StackRetention.DeleteAll(state.In(name)),
+                .. state.In(name).Volumes.Values.Where(copy => copy.HostPath is not null).Select(Change.Delete),
+            ];
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
             var referenceIndexPrefix = IndexKey.OnNamespace(name);
             RemovalBlockers.RequireNone(withoutHistory, referenceIndexPrefix, $"namespace {name}");

@@ -1,30 +1,50 @@
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
+using Orchestrator.Manager.Api.Upgrades;
 
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>Resolves the defaults of each new revision, and stores them with it. Pure.</summary>
 internal static class DefaultsAdmission
 {
-    public static ImmutableArray<Change> Admit(StateSnapshot state, ImmutableArray<Change> changes) =>
-        ImmutableArray.CreateRange(changes, change =>
-            change is { BaseVersion: 0, Value: ServiceRevision revision } // version 0: newly created
-                ? change with { Value = revision with { StoredDefaults = Resolve(state, revision.Spec) } }
-                : change);
+    /// <param name="facts">about the host paths that the request has examined</param>
+    public static ImmutableArray<Change> Admit(
+        StateSnapshot state, ImmutableArray<Change> changes, IReadOnlyDictionary<string, PathFacts>? facts)
+    {
+        List<Change> pins = [];
+        return ImmutableArray.CreateRange(changes, change =>
+        {
+            if (change is not { BaseVersion: 0, Value: ServiceRevision revision }) // version 0: newly created
+                return change;
+            var defaults = Resolve(state, revision.Spec, facts);
+            if (!state.AllowsNewFields())
+            {
+                pins.AddRange(EarlyPins.For(state, revision, defaults.Data!));
+                defaults = defaults with { Data = null };
+            }
+            return change with { Value = revision with { StoredDefaults = defaults } };
+        }).AddRange(pins);
+    }
 
     /// <param name="state">before the spec is stored</param>
-    public static ResolvedDefaults Resolve(StateSnapshot state, ServiceSpec spec)
+    public static ResolvedDefaults Resolve(
+        StateSnapshot state, ServiceSpec spec, IReadOnlyDictionary<string, PathFacts>? facts = null)
     {
-        var defaults = ImageDefaults.Of(spec);
-        if (!WritableMounts.Exist(spec.Template))
-            return defaults;
-        var old = state.AllNamespaces.In(spec.Namespace).ServiceNamed(spec.Name);
-        var oldGroup = old is null ? null : state.DefaultsOf(old).Group;
-        return CopiedClaims.AddTo(defaults, state, old?.Id, spec) with
+        var (view, defaults) = (state.AllNamespaces.In(spec.Namespace), ImageDefaults.Of(spec));
+        if (WritableMounts.Exist(spec.Template))
         {
-            // A group that is already deployed keeps its members through their updates.
-            Group = oldGroup?.Name == defaults.Group?.Name ? oldGroup : defaults.Group,
-        };
+            var old = view.ServiceNamed(spec.Name);
+            var oldGroup = old is null ? null : state.DefaultsOf(old).Group;
+            defaults = CopiedClaims.AddTo(defaults, state, old?.Id, spec) with
+            {
+                // A group that is already deployed keeps its members through their updates.
+                Group = oldGroup?.Name == defaults.Group?.Name ? oldGroup : defaults.Group,
+            };
+        }
+        facts ??= ImmutableDictionary<string, PathFacts>.Empty;
+        return defaults with { Data = new MountTable(view, spec, defaults.Claims, facts).Resolve() };
     }
 
     /// <summary>Adds the claim that the tasks of the stored service have reported.</summary>

@@ -19,7 +19,10 @@ internal static class DefaultsMapper
 
     /// <returns>null if no such default applies</returns>
     public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service) => Wire.OrNull(
-        [.. Protections(service.Spec, WriterClaims.DefaultsOf(state, service)), .. Others(state, service)]);
+    [
+        .. MountValuesMapper.Of(state, service), .. Protections(service.Spec, WriterClaims.DefaultsOf(state, service)),
+        .. Others(state, service),
+    ]);
 
     /// <summary>Warns if an update ends a protection, as when a known image becomes a custom build.</summary>
     public static IEnumerable<string> LossWarnings(
@@ -96,10 +99,8 @@ internal static class DefaultsMapper
                 ServiceOptions.Group.Flag, $"a group with {members}", "they have one image and their own data");
         if (ServiceGroups.NeedsMembersDuringLoad(state, service))
             yield return Item("dump restore", "in place", "the members of its group may have to replicate the load");
-        var keptPaths = KeptVolumes.Of(state, spec).Select(copy => copy.Owner!.Path).Distinct().ToList();
-        foreach (var path in keptPaths)
-            yield return Item("--mount", $"a volume of each replica at {path}", "a task has written to that VOLUME");
-        if (keptPaths.Count == 0 && spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst)
+        if (spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst
+            && !KeptVolumes.Of(state, spec).Any())
             yield return Item("--update-order", "start-first", "the service has a domain and no writable mount");
     }
 

@@ -94,9 +94,9 @@ internal sealed class ServiceOperations(ManagerContext manager)
     public async Task<PlacementPlanDto> PlaceAsync(ServiceSpecDto body, bool skipsAdmission, CancellationToken ct)
     {
         var spec = SpecOf(body, stored: null);
-        var (plan, changes, defaults, after, id) = ServiceWrites.Plan(
-            manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct),
-            await AbsolutePathPins.ExamineAsync(manager, spec, ct));
+        await NewPaths.ExamineAsync(manager, spec, stored: null, ct);
+        var (plan, changes, defaults, after, id) =
+            ServiceWrites.Plan(manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct));
         var specWarnings = SpecWarnings.Of(spec, manager.State);
         var admissionWarnings = skipsAdmission ? [] : await AdmissionEndpoint.WarningsAsync(manager, changes, ct);
         var closed = Wire.OrNull([.. FirewallAdvice.Warnings(after, id)]);
@@ -121,8 +121,10 @@ internal sealed class ServiceOperations(ManagerContext manager)
 
     private string[] StoredWarnings(ServiceId id, ServiceSpec? previous) =>
     [
-        .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
-        .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous),
+        .. manager.State.Service(id) is { } service && service.Spec.Template.HasMounts()
+            ? UnpinnedPaths.WarningsAfterWrite(manager.State, service, manager.UserAgent)
+                .Concat(PathWarnings.AfterWrite(manager.State, service, previous, manager.PathSearch.Known))
+            : [],
         .. FirewallAdvice.Warnings(manager.State, id),
         .. previous is null && manager.State.Service(id) is { } created ? SpecWarnings.OfNew(created.Spec) : [],
     ];

@@ -9,6 +9,7 @@ using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
@@ -29,26 +30,25 @@ internal static class ServiceWrites
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct, Service? original = null)
     {
-        await CreatedSources.ExamineAsync(manager, spec, stored: null, ct);
+        await NewPaths.ExamineAsync(manager, spec, stored: null, ct);
         var service = NewService(manager, spec, registryAuth);
         if (original is { Spec.HasSafeDefaults: false })
             service = service with { Spec = service.Spec with { HasSafeDefaults = false } };
-        var pins = await AbsolutePathPins.ExamineAsync(manager, service.Spec, ct);
         var warnings = await manager.CommitAsync(state =>
         {
             var copied = original is null ? null : state.Service(original.Id)?.Spec;
             var current = FileVersions.WithCurrentVersions(state, service.Spec, copied);
-            return CreateChanges(state, service with { Spec = current }, pins);
+            return CreateChanges(state, service with { Spec = current });
         }, ct);
-        return (service.Id, [.. warnings, .. pins.Warnings]);
+        return (service.Id, warnings);
     }
 
     /// <summary>Dry run of a create: validates the service and plans its placement without writing.</summary>
-    public static ServicePlan Plan(
-        ManagerContext manager, ServiceSpec spec, UsageSnapshot usage, AbsolutePathPins? pins = null)
+    public static ServicePlan Plan(ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
         var service = NewService(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
-        var changes = WriteAdmission.AdmitServices(manager.State, CreateChanges(manager.State, service, pins));
+        var changes = WriteAdmission.AdmitServices(
+            manager.State, CreateChanges(manager.State, service), manager.PathSearch.Known);
         var transaction = Transaction.Of([.. changes]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent); // checks the bind mounts
@@ -72,7 +72,7 @@ internal static class ServiceWrites
             MayFinish = spec.MayFinish && SetupSteps.Allows(spec),
         };
         SpecValidator.Check(spec);
-        spec = CreatedSources.Allow(manager, manager.State, spec, stored: null);
+        spec = NewPaths.AllowCreation(manager, manager.State, spec, stored: null);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
         spec = ImageTag.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
         OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
@@ -80,17 +80,13 @@ internal static class ServiceWrites
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
 
-    /// <param name="pins">null to only inherit the pins of other services</param>
-    private static ImmutableArray<Change> CreateChanges(StateSnapshot state, Service given, AbsolutePathPins? pins)
+    private static ImmutableArray<Change> CreateChanges(StateSnapshot state, Service given)
     {
         if (state.ServiceNamed(given.Spec.Name) is not null)
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {given.Spec.Name} already exists");
         var allocated = ServiceAllocation.Allocate(state, given, given.Meta.CreatedAt, out var extraChanges);
-        var changes = Revisions.First(state, allocated);
-        var nodeAffinityForHostPaths = pins?.Changes(state, given.Spec, given.Meta.CreatedAt)
-            ?? HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt);
-        return changes.AddRange(nodeAffinityForHostPaths).AddRange(extraChanges);
+        return Revisions.First(state, allocated).AddRange(extraChanges);
     }
 
     /// <param name="isDockerDeployment">the request may come from <c>docker stack deploy</c></param>
@@ -100,14 +96,12 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
-        await CreatedSources.ExamineAsync(manager, spec, manager.State.ServiceNamed(stored.Name), ct);
-        var pins = await AbsolutePathPins.ExamineAsync(manager, spec with { Name = stored.Name }, ct);
-        var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
+        await NewPaths.ExamineAsync(manager, spec, manager.State.ServiceNamed(stored.Name), ct);
+        return await CommitRevisionAsync(manager, target, (state, old) =>
         {
             var next = WithNewSpec(state, old, spec, isDeployment, manager);
             return next with { RegistryAuth = authOf(old) };
-        }, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct, isDockerDeployment);
-        return [.. warnings, .. pins.Warnings];
+        }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct, isDockerDeployment);
     }
 
     private static void CheckUpdate(ManagerContext manager, ServiceSpec spec, ServiceSpec stored)
@@ -155,7 +149,8 @@ internal static class ServiceWrites
         if (isDeployment && !old.Spec.Mode.IsJob && Canonical.Same(old.Spec, allocated.Spec))
             return (state, old with { RuleBaseline = allocated.RuleBaseline });
         var changes = WriteAdmission.AdmitServices(
-            state, [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra]);
+            state, [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra],
+            manager.PathSearch.Known);
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent); // rejects bind mounts that hide a stack's data
         BypassAdmission.Admit(manager, state, changes);
@@ -187,7 +182,7 @@ internal static class ServiceWrites
                 .. number is null ? KeptOptionWarnings(state, old, before) : [],
             ];
             return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
-        }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, pins: null, ct);
+        }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
         return [.. settingWarnings, .. warnings];
     }
 
@@ -226,8 +221,7 @@ internal static class ServiceWrites
             settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(state, spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
-                    state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth },
-                    pins: null);
+                    state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });
             if (spec.Mode.Kind != old.Spec.Mode.Kind)
                 throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
                     + $"run swarmnet service rm {spec.Name}");
@@ -287,7 +281,7 @@ internal static class ServiceWrites
         spec = FileVersions.WithCurrentVersions(state, spec with { MayFinish = old.Spec.MayFinish }, old.Spec);
         var shown = DefaultsMapper.FilledSpecOf(state, old);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
-        spec = CreatedSources.Allow(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
+        spec = NewPaths.AllowCreation(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
         return next with { Spec = isDeployment ? IgnoredTuning.Omit(state, old, spec) : spec };
     }
 
@@ -308,8 +302,7 @@ internal static class ServiceWrites
     /// <remarks>Only the concurrent cleanup of a revision causes a retry.</remarks>
     private static Task<IReadOnlyList<string>> CommitRevisionAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
-        UpdateState phase, string message, bool isDeployment, AbsolutePathPins? pins, CancellationToken ct,
-        bool isDockerDeployment = false) =>
+        UpdateState phase, string message, bool isDeployment, CancellationToken ct, bool isDockerDeployment = false) =>
         manager.CommitAsync(state =>
         {
             var old = target.RequireCurrent(state);
@@ -325,11 +318,7 @@ internal static class ServiceWrites
                     ? next with { RuleBaseline = ManualRules.AfterRollback(old, next.Spec).RuleBaseline }
                     : ManualRules.AfterCommand(old, next);
             var now = manager.Time.GetUtcNow();
-            Change[] changes =
-            [
-                .. UpdateChanges(state, old, next, phase, message, now, isDeployment),
-                .. pins?.Changes(state, next.Spec, now) ?? [],
-            ];
+            var changes = UpdateChanges(state, old, next, phase, message, now, isDeployment);
             // Unless forced, the update waits until a running migration ends. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && (OneShots.IsMigration(state, old) || OneShots.MigrationsUsing(state, old).Any());

@@ -2,6 +2,7 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -49,7 +50,9 @@ internal static class ComposeDifferences
 
     private static bool MayGetCopyPerNode(StateSnapshot state, ServiceSpec spec, Mount mount) =>
         VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
-        && VolumeMounts.IsSharedByReplicas(spec, mount) && !ServiceOptions.VolumeFailover.Of(spec)
+        && VolumeMounts.IsSharedByReplicas(spec, mount)
+        && EffectiveValues.Of(state, spec, DefaultsAdmission.Resolve(state, spec).Data!, mount).ScopeRow
+            is not (MountRow.Stated or MountRow.LogsOrCache)
         && !SharedCopyWarnings.SharesOneCopy(state, spec, mount);
 
     private static ComposeDifferenceDto OfSharedVolume(StateSnapshot state, string qualifiedName)

@@ -33,7 +33,8 @@ internal static class SharedCopyWarnings
             yield break;
         var others = state.Services.Values.Where(other => other.Id != old?.Id && Mounts(other.Spec, mount)).ToList();
         var hasOneCopy = copies.Any(copy => copy.IsBound) || others.Exists(
-            other => ReplicaSharing.IsDefault(state, other, mount));
+            other => other.Spec.Template.AllMounts()
+                .Any(used => used.Source == mount.Source && ReplicaSharing.IsShared(state, other, used)));
         var confined = others.Select(other => other.Spec).Where(_ => sharesCopy && isNew);
         foreach (var user in (hasOneCopy ? confined.Prepend(spec) : confined).Where(user => IsConfined(state, user)))
             yield return $"the replicas of {user.Name} need several nodes, but volume {volume} has one copy, so only "
@@ -44,19 +45,15 @@ internal static class SharedCopyWarnings
     }
 
     /// <param name="state">before the spec is stored</param>
-    public static bool SharesOneCopy(StateSnapshot state, ServiceSpec spec, Mount mount)
-    {
-        spec = spec with { HasSafeDefaults = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? true };
-        return ContainerOptions.IsSingleCopy(mount)
-            ? VolumeFailover.Of(state, spec) == FailoverPolicy.Never
-            : ReplicaSharing.IsDefault(state, spec, DefaultsAdmission.Expected(state, spec), mount);
-    }
+    public static bool SharesOneCopy(StateSnapshot state, ServiceSpec spec, Mount mount) =>
+        DefaultsAdmission.Expected(state, spec) is var defaults
+        && ReplicaSharing.IsShared(state, spec, defaults.Data!, () => defaults, mount);
 
     private static bool Mounts(ServiceSpec spec, Mount volume) =>
         spec.Template.HasMounts() && spec.Template.AllMounts().Any(mount => mount.Source == volume.Source);
 
     private static bool IsConfined(StateSnapshot state, ServiceSpec spec) => !spec.Mode.IsGlobal
-        && new ServicePaths(spec, []).NeedsSeveralNodes && VolumeFailover.Of(state, spec) == FailoverPolicy.Never;
+        && ReplicaSharing.NeedsSeveralNodes(spec) && VolumeFailover.Of(state, spec) == FailoverPolicy.Never;
 
     private static string Advice(ServiceSpec spec) =>
         $"For a separate copy on each node, give {spec.Name} the label {ServiceOptions.VolumeFailover.Label}=true";

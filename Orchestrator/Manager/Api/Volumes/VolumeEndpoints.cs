@@ -98,7 +98,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
+        var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.ManagedVolumes;
         IReadOnlyList<ClusterVolumeDto> list = [.. WithBackupStatus(state, new VolumeView(state).Describe(volumes))];
         return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
     }

@@ -68,7 +68,8 @@ internal sealed class VolumeView(StateSnapshot state)
     private bool FailsOver(ServiceTask task, Volume volume) => task.PinnedNode is null
         && (KeptVolumes.KeeperOf(state, volume) is { } service
             ? KeptVolumes.MayLeaveBehind(state, service, volume)
-            : VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never);
+            : VolumeMounts.Of(state, task).Any(
+                mount => mount.Name == volume.Name && VolumeFailover.Of(state, task, mount) != FailoverPolicy.Never));
 
     private string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
         [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];

@@ -25,13 +25,6 @@ internal static class VolumeWarnings
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;
-        // A service with relative bind mounts is pinned to the node that has the files, like a node affinity.
-        if (HostPathPins.Of(state, spec) is { IsConfirmed: true } pin && state.Node(pin.NodeId) is { } node
-            && !NodeEligibility.Allows(node, spec))
-        {
-            var path = new PathLocation(state, spec, pin); // prints the path and its node
-            yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
-        }
         foreach (var warning in OfNamedVolumes(state, spec, old))
             yield return warning;
         foreach (var difference in ComposeDifferences.Of(state, spec))

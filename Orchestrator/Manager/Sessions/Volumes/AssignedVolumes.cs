@@ -1,11 +1,12 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>Builds the volume part of the task assignments and removal requests that an agent receives. Pure.</summary>
 /// <remarks>A copy is the Docker volume that holds a volume's data on one node. Tasks use the node's active copy. A
-/// pinned folder is the source of a bind mount whose files keep the service on its node.</remarks>
+/// bound folder is the source of a bind mount whose files keep the service on its node.</remarks>
 internal static class AssignedVolumes
 {
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
@@ -29,8 +30,8 @@ internal static class AssignedVolumes
             if (IsRequired(copy, task, state) && !assignment.RequiredVolumes.Contains(reference))
                 assignment = assignment with { RequiredVolumes = assignment.RequiredVolumes.Add(reference) };
         }
-        if (HostPathPins.Of(state, state.SpecOf(task)) is { } pin)
-            assignment = MapMounts(assignment, mount => ProtectPinnedFolder(mount, pin, task, state));
+        if (PathCopies.Of(state, state.SpecOf(task), task.Slot) is [_, ..] paths)
+            assignment = MapMounts(assignment, mount => ProtectBoundFolder(mount, paths, task, state));
         if (readOnly.Length > 0)
             assignment = MapMounts(
                 assignment, mount => readOnly.Contains(mount.Source) ? mount with { ReadOnly = true } : mount);
@@ -89,13 +90,14 @@ internal static class AssignedVolumes
         && (VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
             || VolumeInventory.IsAnonymous(copy.EngineName)); // the agent adds no namespace prefix to such a name
 
-    /// <summary>Stops Docker from creating a pinned folder that has existed before. If it is missing now, its disk may
+    /// <summary>Stops Docker from creating a bound folder that has existed before. If it is missing now, its disk may
     /// just not be mounted, so the node must reject the task instead of starting it on an empty folder.</summary>
-    private static Mount ProtectPinnedFolder(Mount mount, HostPathPin pin, ServiceTask task, StateSnapshot state)
+    private static Mount ProtectBoundFolder(Mount mount, List<Volume> paths, ServiceTask task, StateSnapshot state)
     {
         if (mount is not { ReadOnly: false, Bind.CreateMountpoint: true })
             return mount;
-        return pin.Overlaps(MountSources.Normalize(mount.Source)) && HasExisted(mount.Source, task, state)
+        return paths.Exists(HostMount.Of(state.SpecOf(task), task.Slot, mount)!.Reaches)
+            && HasExisted(mount.Source, task, state)
             ? mount with { Bind = mount.Bind with { CreateMountpoint = false } }
             : mount;
     }

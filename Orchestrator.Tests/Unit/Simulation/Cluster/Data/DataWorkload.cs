@@ -3,6 +3,7 @@ using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
@@ -86,7 +87,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     /// <summary>No backup has these files. The first host has the project, unless a path that was not bound in time
     /// follows its service's first task.</summary>
     public bool HasFolders(Host host) => host == Cluster.Hosts[0]
-        || State.Placements.Values.Any(record => record.Pin?.NodeId == host.Id);
+        || PathCopies.All(State).Any(copy => copy.NodeId == host.Id);
 
     /// <summary>Random requests would seldom hit the few seconds of a load.</summary>
     public void DumpIsLoading(ServiceTask task)
@@ -162,13 +163,13 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         foreach (var repair in scenario.Nodes.Repairs(_finalDrain.Host))
             yield return repair;
         // A restored state lists the volumes that users have reset or removed since. A removed node's data is given up.
-        foreach (var copy in State.Volumes.Values.Where(copy => copy.IsActive))
+        foreach (var copy in State.ManagedVolumes.Where(copy => copy.IsActive))
             if (State.Node(copy.NodeId) is null || (copy.IsCreated && scenario.Writes.MayBeEmpty(copy.Name)
                 && scenario.HostOf(copy.NodeId).Storage!.Find(VolumeReference.To(copy)) is null))
                 yield return new VolumeCommands(scenario, copy.Name).Reset;
         // Tasks that were stopped before their first start leave empty copies, between which only a user may choose.
         foreach (var mount in State.Tasks.Values.Where(State.IsUnscheduled).SelectMany(task => VolumeMounts.Of(State, task)))
-            if (scenario.Writes.MayBeEmpty(mount.Name) && !State.Volumes.Values.Any(copy => copy.Name == mount.Name)
+            if (scenario.Writes.MayBeEmpty(mount.Name) && !State.ManagedVolumes.Any(copy => copy.Name == mount.Name)
                 && State.Nodes.Values.Count(node => node.Description.Volumes?.Find(mount.Name) is not null) > 1)
                 yield return new VolumeCommands(scenario, mount.Name).Reset;
         // A restore of one volume to another node warns that its task needs the other one there too.
@@ -207,7 +208,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     {
         string[] names = operation == Operation.Restore && !scenario.OneIn(4)
             ? [.. scenario.Restic.Stored.Select(snapshot => snapshot.Volume)]
-            : [.. State.Volumes.Values.Select(copy => copy.Name)];
+            : [.. State.ManagedVolumes.Select(copy => copy.Name)];
         if (names.Length == 0)
             return;
         var volume = new VolumeCommands(scenario, scenario.Any(names));

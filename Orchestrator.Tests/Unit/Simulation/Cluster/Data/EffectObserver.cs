@@ -63,8 +63,8 @@ internal sealed class EffectObserver(DataScenario scenario)
         foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes))
             cluster.Trace(() => $"copy {copy.Key}: {(copy.IsStale ? "stale" : "current")}, id {copy.Id}, "
                 + $"generation {copy.Generation} {copy.Lock?.Reason} {copy.RemovalId} {copy.Warning}");
-        foreach (var record in StateChanges.Written(before.Placements, after.Placements).Where(record => record.Pin is not null))
-            cluster.Trace(() => $"{record.Key} is bound to {record.Pin!.NodeId}, confirmed: {record.Pin.IsConfirmed}");
+        foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes).Where(copy => copy.HostPath is not null))
+            cluster.Trace(() => $"{copy.HostPath!.Source} is bound to {copy.NodeId}, used: {copy.IsCreated}");
         foreach (var copy in StateChanges.Deleted(before.Volumes, after.Volumes))
             cluster.Trace(() => $"copy {copy.Key} is forgotten");
         foreach (var run in StateChanges.Written(before.All(StoredKinds.BackupRuns), after.All(StoredKinds.BackupRuns)))

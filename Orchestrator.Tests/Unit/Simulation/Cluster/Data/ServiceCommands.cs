@@ -3,12 +3,14 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
@@ -117,8 +119,8 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
     private Task<IReadOnlyList<string>> BindProjectFileAsync(ManagerContext manager, ServiceSpec spec) =>
         manager.CommitAsync(state =>
         {
-            var pinner = new HostPathPinner(state, state.Node(scenario.Cluster.Hosts[0].Id)!, isLocal: true, scenario.Now);
-            return pinner.PinPaths([new ServicePaths(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);
+            var binder = new ProjectBinder(state, state.Node(scenario.Cluster.Hosts[0].Id)!, new Dictionary<string, PathFacts>(), scenario.Now);
+            return binder.Bind(spec.Namespace, [new(spec, [new() { Source = Specs.ProjectFile, Name = "./nginx.conf" }])]);
         }, None);
 
     private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)

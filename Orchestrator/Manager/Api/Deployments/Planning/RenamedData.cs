@@ -52,13 +52,13 @@ internal static class RenamedData
 
     private static bool IsLongRunning(ServiceSpecDto spec) => !spec.IsJob() && spec.Mode?.Replicated?.Replicas != 0;
 
-    /// <summary>Writable mounts, except sockets, /etc, and sources that a template expands per service.</summary>
+    /// <summary>Writable mounts, except sockets, configuration, and sources that a template expands per service.</summary>
     private static IEnumerable<(string Source, string Target)> DataMountsOf(ServiceSpecDto spec) =>
         from mount in spec.Mounts()
         where mount is { ReadOnly: false, Source.Length: > 0 }
             && !mount.Source.Contains(".Service.", StringComparison.Ordinal)
             && !mount.Source.EndsWith(".sock", StringComparison.Ordinal)
-            && !mount.Target!.StartsWith("/etc/", StringComparison.Ordinal)
+            && !MountTargets.IsConfiguration(mount.Target!)
         select (mount.Source!.TrimEnd('/'), mount.Target!.TrimEnd('/'));
 
     /// <summary>The settings that a mere rename leaves unchanged.</summary>

@@ -39,7 +39,7 @@ internal sealed class StackStateEndpoints(ApiContext context)
                 caller.Has(new(Verb.Read, "secret")) ? FilesOf(state.Secrets.Values.Where(objects.Owns), caller) : [],
             Paths = new PathEndpoints(context).List(state, manager.Namespace, stack),
             Volumes = caller.Has(new(Verb.Read, "volume"))
-                ? [.. new VolumeView(state).Describe(state.Volumes.Values).Select(volume => volume.Name)]
+                ? [.. new VolumeView(state).Describe(state.ManagedVolumes).Select(volume => volume.Name)]
                 : null,
             MayBind = caller.Has(new(Verb.Use, HostPermissions.Mount)),
             Drained = Lookups.Node(state, $"{context.Node.Status.NodeId}").Spec.Availability == Availability.Drain,

@@ -2,8 +2,10 @@ using Orchestrator.Control.Access;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
@@ -30,7 +32,7 @@ internal static class CopiedProjects
         foreach (var (old, copy) in switches)
         {
             var facts = await manager.PathSearch.ExamineAsync(manager, [old, copy], ct);
-            if (NodeWithBoth(manager.State, facts) is { } node)
+            if (NodeWithBoth(manager.State, facts) is { } node && !await PathSearch.IsUnchangedAsync(manager, old, ct))
                 throw ApiException.Conflict($"service {stored.Spec.Name} writes to {old}, and {copy} on node {node} "
                     + "has data too, which may be an older copy. To keep the deployed data, write its absolute path in "
                     + $"the file. To switch, rename {old} and deploy again. If no task writes there, add :ro");
@@ -67,8 +69,9 @@ internal static class CopiedProjects
     }
 
     private static bool HaveOneName(StateSnapshot state, Service service, string old, string copy) =>
-        HostPathPins.StoredFor(state, service.Spec)?.Paths.Where(path => path.Source == old || path.Source == copy)
-            .Select(path => path.Name).ToList() is [{ Length: > 0 } first, var second] && first == second;
+        new[] { old, copy }.Select(path => PathCopies.Around(state, service.Namespace, path)
+            .FirstOrDefault(one => one.HostPath!.Source == path && one.Lists(service.Spec.Name))?.HostPath!.Name)
+            .ToList() is [{ Length: > 0 } first, var second] && first == second;
 
     /// <summary>Release folders often have symbolic links to one data folder, which is no copy.</summary>
     private static string? NodeWithBoth(StateSnapshot state, PathFacts facts) => state.Nodes.Values

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -10,8 +11,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Pins services to the node that has their bind-mounted host paths, like node affinity. The pin is stored in
-/// the service's placement record. The API calls a pinned path "bound".</summary>
+/// <summary>Lists, binds and resets the host paths that keep services on a node.</summary>
 internal sealed class PathEndpoints(ApiContext context)
 {
     // Each request is limited, because finding the services that share paths compares all pairs.
@@ -40,15 +40,17 @@ internal sealed class PathEndpoints(ApiContext context)
 
     public BoundPathsDto List(StateSnapshot state, string ns, string stack)
     {
+        var copies = PathCopies.All(state.In(ns)).ToList();
+        var bound = copies.SelectMany(PathCopies.ServiceNames).ToHashSet();
         return new()
         {
-            Paths = PathsOf(HostPathPins.RecordsIn(state, ns)),
+            Paths = PathsOf(BindingsOf(copies)),
             AcceptsUploads = true,
             Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state.In(ns), stack) : null,
-            RemovedWriters = // removed services that had writable host paths but no pin
+            RemovedWriters = // removed services that had writable host paths without a record
             [
                 .. from record in state.Placements.Values
-                   where record.Namespace == ns && record is { Pin: null, Nodes.IsEmpty: false }
+                   where record.Namespace == ns && !record.Nodes.IsEmpty && !bound.Contains(record.DisplayName)
                    where state.ServiceNamed(record.DisplayName) is null
                    select record.DisplayName,
             ],
@@ -61,7 +63,7 @@ internal sealed class PathEndpoints(ApiContext context)
         var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id")).Id;
         return RespondAsync(
-            http, state.Placements.Values.Where(record => record.Pin?.NodeId == node),
+            http, BindingsOf(PathCopies.All(state).Where(copy => copy.NodeId == node)),
             [.. PathDiagnosis.WarningsFor(state, node)]);
     }
 
@@ -73,6 +75,9 @@ internal sealed class PathEndpoints(ApiContext context)
         if (paths.IsEmpty || !paths.All(path => path.StartsWith('/')))
             throw ApiException.Bad("path: expected one or more absolute paths");
         var found = await manager.PathSearch.RunAsync(manager, paths, http.RequestAborted);
+        if (http.Flag("changes") && paths is [var only])
+            found.IsUnchanged =
+                await PathSearch.IsUnchangedAsync(manager, MountSources.Normalize(only), http.RequestAborted);
         await Respond.JsonAsync(http, found, PathJson.Wire.PathNodesDto);
     }
 
@@ -87,7 +92,12 @@ internal sealed class PathEndpoints(ApiContext context)
     public async Task<BoundPathsDto> PinAsync(ManagerContext manager, PathBindRequestDto request, CancellationToken ct)
     {
         var services = ServicesOf(request, manager.Namespace);
-        HostPathPinner pinner = null!;
+        List<string> sources = [.. services.SelectMany(one => one.Paths).Select(path => path.Source).Distinct()];
+        var isKnown = !manager.Caller.Has(new Permission(Verb.Use, HostPermissions.Mount)) || request.Local
+            || sources.TrueForAll(
+                path => PathCopies.Around(manager.State, manager.Namespace, path).Any(copy => copy.IsCreated));
+        var facts = await manager.PathSearch.ExamineEachAsync(manager, isKnown ? [] : sources, ct);
+        ProjectBinder binder = null!;
         await manager.CommitAsync(state =>
         {
             // The project folder holds the Compose file and its relative paths. It is on this manager if the client is
@@ -95,10 +105,10 @@ internal sealed class PathEndpoints(ApiContext context)
             var clientNode = request.Local ? null : state.Nodes.Values
                 .FirstOrDefault(node => node.IsReady && node.Description.Hostname == request.Hostname);
             var projectNode = clientNode ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
-            pinner = new HostPathPinner(state, projectNode, request.Local, manager.Time.GetUtcNow());
-            return pinner.PinPaths(services);
+            binder = new(state, projectNode, facts, manager.Time.GetUtcNow());
+            return binder.Bind(manager.Namespace, services);
         }, ct);
-        return new() { Paths = PathsOf(pinner.Records), Warnings = pinner.Warnings };
+        return new() { Paths = PathsOf(binder.Bindings), Warnings = binder.Warnings };
     }
 
     private async Task ResetAsync(HttpContext http)
@@ -109,60 +119,66 @@ internal sealed class PathEndpoints(ApiContext context)
             throw ApiException.Bad($"path '{path}' is not absolute: give the source of a bind mount");
         if (node.Length == 0 && http.Request.Query.ContainsKey("node"))
             throw ApiException.Bad("node is empty: give the name or id of a node");
-        List<PlacementRecord> records = [];
+        List<(Volume Copy, string Service)> bindings = [];
         await manager.CommitAsync(state =>
         {
-            var now = manager.Time.GetUtcNow();
-            var reset = new PathReset(state, manager.Namespace, path, now);
-            records = node.Length == 0 ? reset.Unpin() : reset.PinTo(Lookups.Node(state, node));
-            return PlacementRecords.Changes(state, records, now);
+            var reset = new PathReset(state, manager.Namespace, path, manager.Time.GetUtcNow());
+            if (node.Length == 0)
+                return reset.Unbind();
+            bindings = reset.BindTo(Lookups.Node(state, node));
+            return reset.Changes;
         }, http.RequestAborted);
-        await RespondAsync(http, records, []);
+        await RespondAsync(http, bindings, []);
     }
 
     /// <summary>The request's services, each with the listed paths that it mounts. A path's name is its relative
     /// form in the Compose file, such as <c>./data</c>.</summary>
-    private static List<ServicePaths> ServicesOf(PathBindRequestDto request, string ns)
+    private static List<ProjectService> ServicesOf(PathBindRequestDto request, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (source, name) in Wire.Strings(request.Paths))
             names[MountSources.Normalize(source)] = Math.Max(source.Length, name.Length) <= MaxPathLength
                 ? name
                 : throw ApiException.Bad($"Paths: a path is longer than {MaxPathLength} characters");
-        var services = new List<ServicePaths>();
+        var services = new List<ProjectService>();
         foreach (var dto in request.Services ?? [])
         {
             // A slash would select the record of another namespace.
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.FromDto(dto) with { Namespace = ns };
-            var paths = HostPathPins.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source));
-            services.Add(new ServicePaths(spec, paths.Select(path => path with { Name = names[path.Source] })));
+            // A path's writable mount comes first.
+            var paths = HostMount.AllOf(spec).Where(mount => names.ContainsKey(mount.Source))
+                .DistinctBy(mount => mount.Source)
+                .Select(mount => mount.ToHostPath() with { Source = mount.Source, Name = names[mount.Source] });
+            services.Add(new(spec, [.. paths]));
         }
         return services.Count <= MaxServices
-            && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts
+            && services.Sum(one => one.Paths.Length + one.Volumes.Length) <= MaxMounts
             ? services
             : throw ApiException.Bad(
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");
     }
 
-    private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> records, IReadOnlyList<string> warnings) =>
-        Respond.JsonAsync(
-            http, new BoundPathsDto { Paths = PathsOf(records), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+    private static IEnumerable<(Volume Copy, string Service)> BindingsOf(IEnumerable<Volume> copies) => copies
+        .OrderByDescending(copy => copy.Meta.CreatedAt)
+        .SelectMany(PathCopies.ServiceNames, (copy, service) => (copy, service));
 
-    private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> records) =>
+    private Task RespondAsync(
+        HttpContext http, IEnumerable<(Volume Copy, string Service)> bindings, IReadOnlyList<string> warnings) =>
+        Respond.JsonAsync(
+            http, new BoundPathsDto { Paths = PathsOf(bindings), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+
+    private List<BoundPathDto> PathsOf(IEnumerable<(Volume Copy, string Service)> bindings) =>
     [
-        .. from record in records
-           from path in record.Pin?.Paths ?? []
+        .. from binding in bindings
+           let path = binding.Copy.HostPath!
+           orderby binding.Service
            select new BoundPathDto
            {
-               Service = record.DisplayName,
-               Source = path.Source,
-               Name = path.Name,
-               Node = record.Pin!.Hostname,
-               Local = record.Pin.NodeId == context.Node.Status.NodeId,
-               Writable = path.IsWritable,
-               Confirmed = record.Pin.IsConfirmed, // a task has run on the node, or a user has chosen it
+               Service = binding.Service, Source = path.Source, Name = path.Name, Node = binding.Copy.Hostname,
+               Local = binding.Copy.NodeId == context.Node.Status.NodeId, Writable = path.IsWritable,
+               Confirmed = binding.Copy.IsCreated, // a task has mounted it, or a user has chosen the node
            },
     ];
 }

@@ -1,5 +1,8 @@
 using System.Collections.Concurrent;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
@@ -47,6 +50,29 @@ internal sealed class PathSearch
             await ForEachAsync(
                 unknown, MaxParallelPaths, async path => Known[path] = await ExamineAsync(manager, [path], ct));
         return paths.ToDictionary(path => path, path => Known[path]);
+    }
+
+    /// <summary>Whether a bound path is as it was when its record began, so that no task has put data there.</summary>
+    public static async Task<bool> IsUnchangedAsync(ManagerContext manager, string path, CancellationToken ct)
+    {
+        var state = manager.State;
+        if (PathCopies.Around(state, manager.Namespace, path).Where(copy => copy.HostPath!.Source == path).ToList()
+            is not [var copy])
+            return false;
+        var mountPoints =
+            from service in copy.ServiceNames().Select(state.ServiceNamed).OfType<Service>()
+            from container in service.Spec.Template.AllContainers()
+            from outer in container.Mounts.Where(mount => MountPaths.HostPathOf(mount) == path)
+            from inner in container.Mounts
+            select PathNames.RelativePath(MountSources.Normalize(outer.Target), MountSources.Normalize(inner.Target));
+        var request = new PathStreamRequest
+        {
+            Paths = [path], Period = manager.Time.GetUtcNow() - copy.Meta.CreatedAt,
+            MountPoints = [.. mountPoints.OfType<string>().Where(point => point.Length > 0)],
+        };
+        using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);
+        var report = await NodePaths.QueryAsync(manager.Streams, copy.NodeId, request, lifetime.Token);
+        return report is { IsUnchanged: true };
     }
 
     /// <summary>Each node reports on the paths together.</summary>

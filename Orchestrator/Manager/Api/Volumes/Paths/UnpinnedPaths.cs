@@ -1,5 +1,6 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
@@ -9,17 +10,12 @@ namespace Orchestrator.Manager.Api.Volumes.Paths;
 /// <c>volume reset --node</c>, which the messages call binding the path to the node. Pure.</summary>
 internal static class UnpinnedPaths
 {
-    /// <summary>Warns about a new path, and in each update by Docker's CLI, which makes <c>./data</c> absolute.
-    /// </summary>
-    public static IEnumerable<string> WarningsAfterWrite(
-        StateSnapshot state, ServiceId id, ServiceSpec? previous, string? userAgent)
+    /// <summary>Warns in each update by Docker's CLI, which makes <c>./data</c> absolute.</summary>
+    public static IEnumerable<string> WarningsAfterWrite(StateSnapshot state, Service service, string? userAgent)
     {
-        if (previous is not { HasSafeDefaults: false } || state.Service(id) is not { Spec: var spec } service
-            || UnpinnedPathOf(state, service) is not { } path)
+        if (!UserAgents.IsDocker(userAgent) || UnpinnedPathOf(state, service) is not { } path)
             yield break;
-        if (!UserAgents.IsDocker(userAgent) && HostPathPins.HostPathsOf(previous).Any(old => old.Source == path))
-            yield break;
-        var nodes = FirstTwoNodesOf(state, id);
+        var (spec, nodes) = (service.Spec, FirstTwoNodesOf(state, service.Id));
         if (nodes.Length > 1)
             yield break; // the replicas already use the folders of several nodes
         var hostname = nodes.FirstOrDefault()?.Description.Hostname
@@ -41,7 +37,7 @@ internal static class UnpinnedPaths
             if (UnpinnedPathOf(state, service) is not { } path || FirstTwoNodesOf(state, service.Id).Length > 1)
                 continue;
             var (spec, flag) = (service.Spec, Namespaces.Flag(service.Namespace));
-            yield return $"path {path} is not bound to node {host}, so service {HostPathPins.KeyOf(spec)} will start "
+            yield return $"path {path} is not bound to node {host}, so service {PlacementRecords.KeyOf(spec)} will start "
                 + "elsewhere without its data, unless all nodes share the path. To make it wait for this node: "
                 + $"swarmnet service scale {spec.Name}=0{flag} && {PinCommand(spec, host, path)} && "
                 + $"swarmnet service scale -d {spec.Name}={state.ReplicasOf(service)}{flag}";
@@ -55,17 +51,16 @@ internal static class UnpinnedPaths
     private static string? UnpinnedPathOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
-        if (!spec.Template.HasMounts() || HostPathPins.Of(state, spec) is not null)
-            return null;
-        // A new service has no pin if its path is on a shared file system, or if its replicas have spread.
-        if (spec.HasSafeDefaults && state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))?.NodeOf(2) is null)
-            return null;
-        var mounts = new ServicePaths(spec, AbsolutePaths.MayPin(spec).Where(path => path.IsWritable));
-        if (mounts.Paths.IsEmpty
-            || (!mounts.LocalVolumeNames.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
+        var unbound = HostMount.AllOf(spec).FirstOrDefault(mount => !mount.Mount.ReadOnly && mount.Source == mount.Path
+            && EffectiveValues.Of(state, service, mount.Mount)
+                is { Backing: Backing.Host, Scope: MountScope.Node, ScopeRow: MountRow.Earlier });
+        // Version 0.7 has left a new service unbound only on purpose, as on a shared file system.
+        if (unbound is null || spec.HasSafeDefaults || ReplicaSharing.NeedsSeveralNodes(spec)
+            || state.DataOf(service).OfUnnamed("", "").BackingRow == MountRow.Swarm
+            || state.ActiveTasksOf(service.Id).Any(task => VolumeFailover.IsPinnedByData(state, task)))
             return null;
         var fitsSeveralNodes = state.Nodes.Values.Where(node => NodeEligibility.Allows(node, spec)).Skip(1).Any();
-        return fitsSeveralNodes ? mounts.Paths[0].Source : null;
+        return fitsSeveralNodes ? unbound.Source : null;
     }
 
     private static Node[] FirstTwoNodesOf(StateSnapshot state, ServiceId id) =>

@@ -1,7 +1,7 @@
-namespace Orchestrator.Control.Volumes;
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>What the nodes have reported about one absolute host path. Nodes that did not respond are absent.</summary>
-public sealed record PathFacts(IReadOnlyDictionary<NodeId, PathReport> Reports)
+internal sealed record PathFacts(IReadOnlyDictionary<NodeId, PathReport> Reports)
 {
     /// <summary>No node has a socket, a device or a shared file system there. True without reports, because a wrong
     /// pin loses no data.</summary>

@@ -1,11 +1,13 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 
-namespace Orchestrator.Control.Volumes;
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>Rejects a bind mount that would hide a stack's data. swarmnet stores a relative path (<c>./data</c>) in a
 /// volume or an uploaded secret, but Docker's client sends it as a bind mount. Pure.</summary>
-public static class PathVolumeAdmission
+internal static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
 

@@ -1,4 +1,8 @@
-namespace Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>Decides which of the sources in the label <see cref="LabelNames.CreateSources"/> a node may create. A
 /// system path is always created. A path that may hold data is created only if the cluster has no such data, because
@@ -6,7 +10,7 @@ namespace Orchestrator.Control.Volumes;
 /// <remarks>A deployed mount keeps its decision: a change would replace the tasks, and data that has vanished since
 /// then is likely to be on a missing disk.</remarks>
 /// <param name="stored">null for a new service</param>
-public sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, Service? stored)
+internal sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, Service? stored)
 {
     private readonly string[] _listed = ListedIn(spec);
 
@@ -48,7 +52,7 @@ public sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, Se
     private IEnumerable<Mount> DeployedMountsOf(string source) =>
         (stored?.Spec.Template.AllMounts() ?? []).Where(mount => mount.Source == source);
 
-    /// <summary>The mount is new, or it has kept a task from starting before it was listed. Only the pins of a service
+    /// <summary>The mount is new, or it has kept a task from starting before it was listed. Only the records of a service
     /// with safe defaults still show that it has had data once its task history has only rejections.</summary>
     private bool IsUndecided(string source)
     {
@@ -60,10 +64,9 @@ public sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, Se
                 && !tasks.Any(VolumeMounts.HasRun)));
     }
 
-    /// <summary>A confirmed pin shows that a task has used the path, even if its service was removed.</summary>
+    /// <summary>A record shows that a task has used the path, even if its service was removed.</summary>
     private bool HasNoData(string path, PathFacts? facts) =>
         facts is { MayBeLocal: true } && facts.Reports.Count == state.Nodes.Count
         && !facts.Reports.Values.Any(report => report.HasAll)
-        && !HostPathPins.RecordsIn(state, spec.Namespace)
-            .Any(record => record.Pin!.IsConfirmed && record.Pin.Overlaps(path));
+        && !PathCopies.Around(state, spec.Namespace, path).Any(copy => copy.IsCreated);
 }

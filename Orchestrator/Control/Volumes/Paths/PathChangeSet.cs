@@ -1,0 +1,85 @@
+using Orchestrator.Control.StoredData;
+using Orchestrator.Control.Upgrades;
+
+namespace Orchestrator.Control.Volumes.Paths;
+
+/// <summary>A unit of work over the records of host paths. A record ends when it lists no service. That deletes no
+/// file.</summary>
+public sealed class PathChangeSet(StateSnapshot state, DateTimeOffset now)
+{
+    /// <summary>For each namespace: the records that are kept although no service mounts their path.</summary>
+    public const int MaxUnmounted = 1000;
+
+    private readonly SortedDictionary<string, Volume> _changed = new(StringComparer.Ordinal);
+
+    /// <summary>The records that were added or updated.</summary>
+    public IEnumerable<Volume> Written => _changed.Values.Where(copy => !copy.Slots.IsEmpty);
+
+    public IEnumerable<Change> Changes => !state.AllowsNewFields()
+        ? StoredPins.Write(state, _changed, now)
+        : _changed.Values.Where(copy => !copy.Slots.IsEmpty || copy.Meta.Version > 0)
+            .Select(copy => copy.Slots.IsEmpty ? Change.Delete(copy) : VolumeChangeSet.ChangeOf(copy));
+
+    /// <inheritdoc cref="PathCopies.Around"/>
+    public IEnumerable<Volume> Around(string ns, string path) => PathCopies.Around(state, ns, path)
+        .Where(copy => !_changed.ContainsKey(copy.Key))
+        .Concat(Written.Where(copy => copy.Namespace == ns && MountSources.Overlap(copy.HostPath!.Source, path)));
+
+    public IEnumerable<Volume> Around(string ns, HostMount mount) =>
+        mount.Path == mount.Source ? Around(ns, mount.Path) : Around(ns, mount.Path).Union(Around(ns, mount.Source));
+
+    /// <summary>Lists the service in the node's copy of the path.</summary>
+    /// <param name="isUsed">a task has mounted the copy, or a user has chosen it</param>
+    public Volume Bind(string ns, string service, HostPath path, NodeId node, string hostname, bool isUsed)
+    {
+        var fresh = PathCopies.New(ns, path, node, hostname, ObjectMeta.New(now));
+        var copy = _changed.GetValueOrDefault(fresh.Key)
+            ?? PathCopies.Around(state, ns, path.Source).FirstOrDefault(stored => stored.Key == fresh.Key) ?? fresh;
+        var merged = path with
+        {
+            Name = path.Name.Length > 0 ? path.Name : copy.HostPath!.Name,
+            IsWritable = path.IsWritable || copy.HostPath!.IsWritable,
+        };
+        if (copy.Lists(service) && merged == copy.HostPath && (copy.IsCreated || !isUsed))
+            return copy;
+        return Put(copy with
+        {
+            HostPath = merged, IsCreated = copy.IsCreated || isUsed,
+            Slots = [.. copy.Slots.Union([PathCopies.SlotOf(service)])],
+        });
+    }
+
+    public Volume Bind(ServiceSpec spec, HostPath path, Node node, bool isUsed) =>
+        Bind(spec.Namespace, spec.Name, path, node.Id, node.Description.Hostname, isUsed);
+
+    public void Unbind(Volume copy, string service)
+    {
+        copy = _changed.GetValueOrDefault(copy.Key, copy);
+        Put(copy with { Slots = copy.Slots.Remove(PathCopies.SlotOf(service)) });
+    }
+
+    /// <summary>Binds the service to the other node's copy of the same path instead.</summary>
+    public Volume Rebind(Volume copy, string service, Node node, bool isUsed)
+    {
+        if (copy.NodeId != node.Id)
+            Unbind(copy, service);
+        var moved = Bind(copy.Namespace, service, copy.HostPath!, node.Id, node.Description.Hostname, isUsed);
+        // The files may have come along, so a change since the first record still counts.
+        return moved.Meta.Version > 0 ? moved : Put(moved with { Meta = ObjectMeta.New(copy.Meta.CreatedAt) });
+    }
+
+    /// <summary>Each release folder of a project leaves records behind. The oldest ones go.</summary>
+    public void Prune(string ns)
+    {
+        var view = state.AllNamespaces.In(ns);
+        var copies = PathCopies.All(view).Where(copy => !_changed.ContainsKey(copy.Key)).ToList();
+        if (copies.Count > MaxUnmounted)
+            foreach (var copy in copies.Where(IsUnmounted).OrderBy(copy => copy.Meta.UpdatedAt).SkipLast(MaxUnmounted))
+                Put(copy with { Slots = [] });
+
+        bool IsUnmounted(Volume copy) => !copy.ServiceNames().Select(view.ServiceNamed).OfType<Service>().Any(service =>
+            HostMount.AllOf(service.Spec).Any(mount => mount.Source != mount.Path || mount.Reaches(copy)));
+    }
+
+    private Volume Put(Volume copy) => _changed[copy.Key] = copy with { Meta = copy.Meta.Touched(now) };
+}

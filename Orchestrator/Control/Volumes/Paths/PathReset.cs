@@ -1,0 +1,102 @@
+using Orchestrator.Control.Backups;
+
+namespace Orchestrator.Control.Volumes.Paths;
+
+/// <summary>Implements <c>volume reset</c> for a host path and all paths around it. Pure; single use.</summary>
+/// <param name="state">the view of the namespace</param>
+/// <param name="path">normalized</param>
+public sealed class PathReset(StateSnapshot state, string ns, string path, DateTimeOffset now)
+{
+    private readonly PathChangeSet _paths = new(state, now);
+
+    public IEnumerable<Change> Changes => _paths.Changes;
+
+    /// <summary>Binds the services that mount the path to the node, including those that are not bound yet.</summary>
+    /// <returns>the node's copies, each with a service that is now bound to it</returns>
+    public List<(Volume Copy, string Service)> BindTo(Node node)
+    {
+        var selected = BindingsOf(PathCopies.Around(state, ns, path));
+        var unbound = Unbound().ToList();
+        if (selected.Count == 0 && unbound.Count == 0)
+            throw NotBound();
+        // Each node has its own data. If some are unavailable, the services of the others keep theirs.
+        if (selected.DistinctBy(one => one.Copy.NodeId).Count() > 1 && selected.Exists(one => IsLost(one.Copy)))
+            selected = selected.FindAll(one => IsLost(one.Copy));
+        var moving = WithSharedData(selected);
+        foreach (var name in moving.Select(one => one.Service).Union(unbound.Select(one => one.Spec.Name)))
+            if (state.ServiceNamed(name) is { } service)
+                RequireStopped(service, node);
+        return
+        [
+            .. moving.Select(one => (_paths.Rebind(one.Copy, one.Service, node, isUsed: true), one.Service)),
+            .. unbound.Select(one => (_paths.Bind(one.Spec, one.Path, node, isUsed: true), one.Spec.Name)),
+        ];
+
+        bool IsLost(Volume copy) => VolumeFailover.IsLost(state.Node(copy.NodeId));
+    }
+
+    /// <summary>Forgets a path of removed services, and where they ran. A deployment binds it again.</summary>
+    public IEnumerable<Change> Unbind()
+    {
+        var bindings = BindingsOf(PathCopies.Around(state, ns, path));
+        if (bindings.Count == 0)
+            throw NotBound();
+        foreach (var (copy, service) in bindings)
+        {
+            if (state.ServiceNamed(service) is not null)
+                throw StorageException.InUse(
+                    $"path {path} belongs to service {service}: choose its new node with --node");
+            _paths.Unbind(copy, service);
+        }
+        var placements = bindings.Select(one => Namespaces.Qualify(ns, one.Service)).Distinct()
+            .Select(key => state.Placements.GetValueOrDefault(key)).OfType<PlacementRecord>();
+        return Changes.UnionBy(placements.Select(Change.Delete), change => (change.Table, change.Key));
+    }
+
+    private static List<(Volume Copy, string Service)> BindingsOf(IEnumerable<Volume> copies) =>
+        [.. copies.Distinct().SelectMany(PathCopies.ServiceNames, (copy, service) => (copy, service))];
+
+    private StorageException NotBound() =>
+        StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
+
+    /// <summary>Omits the services that state that each node has the path, and those that need several nodes.</summary>
+    private IEnumerable<(ServiceSpec Spec, HostPath Path)> Unbound() =>
+        from service in state.Services.Values
+        where !ReplicaSharing.NeedsSeveralNodes(service.Spec)
+        from mount in HostMount.AllOf(service.Spec)
+        where MountSources.Overlap(mount.Source, path) && PathCopies.OwnCopy(state, service.Spec, mount) is null
+            && EffectiveValues.Of(state, service, mount.Mount)
+                is not ({ Scope: MountScope.Node, ScopeRow: MountRow.Stated } or { Backing: Backing.Remote })
+        select (service.Spec, mount.ToHostPath() with { Source = mount.Source });
+
+    /// <summary>Adds the other paths of the same services, and the services that share written files with them.
+    /// </summary>
+    private List<(Volume Copy, string Service)> WithSharedData(List<(Volume Copy, string Service)> group)
+    {
+        var others = BindingsOf(PathCopies.All(state)).Except(group).ToList();
+        for (var at = 0; at < group.Count; at++)
+        {
+            var (copy, service) = group[at];
+            var isLinked = others.ToLookup(other => other.Copy.NodeId == copy.NodeId
+                && (other.Service == service || ShareData(copy.HostPath!, other.Copy.HostPath!)));
+            group.AddRange(isLinked[true]);
+            others = [.. isLinked[false]];
+        }
+        return group;
+
+        static bool ShareData(HostPath one, HostPath other) =>
+            (one.IsWritable || other.IsWritable) && MountSources.Overlap(one.Source, other.Source);
+    }
+
+    /// <summary>Throws if a task runs on another node, where it could write after the user copied the data.</summary>
+    private void RequireStopped(Service service, Node target)
+    {
+        foreach (var task in state.TasksOf(service.Id).Values)
+            if (task.Status.State.HoldsResources() && task.NodeId != target.Id
+                && state.Node(task.NodeId) is { IsDown: false } node)
+                throw StorageException.InUse(
+                    $"task {state.NameOf(task)} still runs on node {node.Description.Hostname}. Stop it before you "
+                    + $"copy its data: drain the node, or run swarmnet service scale {service.Spec.Name}=0"
+                    + Namespaces.Flag(ns));
+    }
+}
