@@ -184,7 +184,7 @@ public sealed class AbsolutePathTests
         _nodeWithContent = content;
         await _shop.DeployAsync(services);
         var nodes = _shop.NodesOf([.. services.Select(service => service.Split(':')[0])]);
-        Assert.That(nodes, Has.Length.EqualTo(services.Length + 1).And.All.EqualTo(nodes[0]).And.Contain(content));
+        Assert.That(nodes, Is.EqualTo(new string((content + nodes)[0], services.Length + 1)));
         _shop.Cluster.Set(NodeState.Down, nodes[..1]);
         Assert.That(_shop.NodesOf("web"), Is.Empty);
     }

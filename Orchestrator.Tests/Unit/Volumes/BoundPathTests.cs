@@ -1,3 +1,4 @@
+using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Manager.Sessions;

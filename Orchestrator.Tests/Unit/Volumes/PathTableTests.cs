@@ -129,7 +129,7 @@ public sealed partial class PathTableTests
         Assert.That(Mounts, Is.EqualTo("shop_path.data"));
     }
 
-    [TestCase("./data:/d ./logs:/l"), TestCase("./data/db:/d"), TestCase("./conf:/d:ro")]
+    [TestCase("./data:/d ./logs:/l"), TestCase("./data/db:/d")]
     public async Task A_new_path_that_abandons_no_data_needs_no_key(string mounts)
     {
         await DeployAsync("a", "./data:/d");

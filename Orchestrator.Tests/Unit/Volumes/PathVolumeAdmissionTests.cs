@@ -1,6 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 

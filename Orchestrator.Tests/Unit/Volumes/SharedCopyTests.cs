@@ -55,8 +55,9 @@ public sealed class SharedCopyTests
         Assert.That(Nodes.Replace("c", "", StringComparison.Ordinal), Has.Length.EqualTo(3));
     }
 
-    [TestCase($"{Cache} {Data}"), TestCase($"{Cache} --label swarmnet.volume-failover=false"), TestCase("--mount src=cache,dst=/var/cached")]
-    public async Task A_cache_beside_data_or_with_a_stated_policy_is_shared(string flags)
+    [TestCase($"{Cache} {Data}"), TestCase($"{Cache} --storage /var/cache/app:scope=shared"), TestCase("--mount src=cache,dst=/var/cached")]
+    [TestCase("--mount src={{.Service.Name}},dst=/data")]
+    public async Task A_cache_beside_data_or_with_a_stated_scope_is_shared(string flags)
     {
         await _shop.SucceedAsync($"{Create} shop_web {flags} app");
         Assert.That(Nodes.Distinct(), Has.Exactly(1).Items);
@@ -75,7 +76,6 @@ public sealed class SharedCopyTests
     [TestCase($"{Data} redis")]
     [TestCase("--mount src=data,dst=/var/lib/postgresql/data --single-writer none postgres")]
     [TestCase("--mount src=data-{{.Task.Slot}},dst=/data app")]
-    [TestCase("--mount src={{.Service.Name}},dst=/data app")]
     public async Task Other_replicas_keep_a_copy_per_node(string arguments)
     {
         await _shop.SucceedAsync($"{Create} shop_web {arguments}");
@@ -121,6 +121,17 @@ public sealed class SharedCopyTests
         Assert.That(await _shop.SucceedAsync($"{Create} shop_web {Data} app"), Does.Contain("separate copies of volume data on a, b"));
         Assert.That(Nodes, Has.Length.EqualTo(3));
         Assert.That(Cluster.Copies, Is.EqualTo(["data a", "data b"]));
+    }
+
+    [Test]
+    public async Task Logs_and_caches_spread_when_they_are_scaled_up_unless_one_replica_reads_them(
+        [Values("/var/cache/app", "/app/logs")] string target, [Values] bool hasReader)
+    {
+        await _shop.SucceedAsync($"{Create} shop_web --replicas 1 --mount src=files,dst={target} app");
+        if (hasReader)
+            await _shop.SucceedAsync($"{Create} shop_shipper --replicas 1 --mount src=files,dst=/in,ro app");
+        await _shop.SucceedAsync("service scale -d shop_web=3");
+        Assert.That(Nodes.Distinct().Count(), Is.EqualTo(hasReader ? 1 : 3));
     }
 
     [Test]

@@ -19,6 +19,7 @@ public sealed class UploadedPathTests
     private ApiHost _host = null!;
     private TestUser _user = null!;
     private int _umask = 0b000_010_010;
+    private string? _folder;
 
     private static string Oversized => RandomNumberGenerator.GetHexString(1_200_000);
 
@@ -168,29 +169,30 @@ public sealed class UploadedPathTests
     [TestCase("../data:/d", "./data:/d")]
     [TestCase(".:/d", "..:/d")]
     [TestCase("./data:/d ./data/wal:/w", "../data:/d ../data/wal:/w")]
-    public async Task A_moved_Compose_file_keeps_the_data(string before, string after)
+    [TestCase("./16/data:/d", "./17/data:/d")]
+    public async Task Another_path_in_another_checkout_does_not_abandon_the_data(string before, string after)
     {
         await DeployAsync(before, "");
-        var mounts = Mounts;
-        await DeployAsync(after, "");
-        await DeployAsync(after, "");
-        Assert.That(Mounts, Is.EqualTo(mounts));
+        var (mounts, outcome) = (Mounts, await RunAsync(after, ""));
+        Assert.That((outcome.ExitCode, outcome.Error.Contains("x-swarmnet-volume"), Mounts), Is.EqualTo((4, true, mounts)));
     }
 
     [Test]
     public async Task A_moved_path_is_read_from_its_new_place()
     {
+        _folder = "checkout";
         await DeployAsync("./data:/d", "data/a=1");
+        _folder = "checkout/deploy";
         await DeployAsync("../data:/d", "../data/a=2");
         Assert.That((Mounts, Files), Is.EqualTo(("shop_path.data:/d", "/d/a=2")));
     }
 
     [Test]
-    public async Task Another_folder_gets_another_volume()
+    public async Task A_read_only_path_takes_the_place_of_a_volume_without_a_key()
     {
-        await DeployAsync("./16/data:/d", "");
-        Assert.That(await DeployAsync("./17/data:/d", ""), Does.Contain("kept, but not copied"));
-        Assert.That(Mounts, Is.EqualTo("shop_path.17.data:/d"));
+        await DeployAsync("./data:/d", "");
+        await DeployAsync("./site:/d:ro", "site/a=1");
+        Assert.That((Mounts, Files), Is.EqualTo(("", "/d/a=1")));
     }
 
     [Test]
@@ -392,7 +394,7 @@ public sealed class UploadedPathTests
 
     private Task<CliOutcome> RunAsync(string volumes, string local)
     {
-        var folder = Directory.CreateDirectory(Path.Join(_home, Path.GetRandomFileName(), "project")).FullName;
+        var folder = Directory.CreateDirectory(Path.Join(_home, _folder ?? $"{Path.GetRandomFileName()}/project")).FullName;
         File.WriteAllText(
             Path.Join(folder, "compose.yaml"),
             $"services: {{app: {{image: app, volumes: ['{string.Join("', '", volumes.Split(' '))}']}}}}");

@@ -17,15 +17,17 @@ internal static class RevealedDatabases
                 || state.Service(task.ServiceId) is not { } service
                 || ReportedClaims.AddTo(ResolvedDefaults.None, service.Spec, task.Status.Claim).Claims.IsEmpty)
                 continue;
-            var shared = VolumeMounts.Of(state, task)
-                .Where(mount => IsNew(state, mount.Name, task.NodeId!.Value))
-                .Where(mount => IsSharedByDefault(state, service, mount))
-                .Select(mount => volumes.ActiveOn(mount.Name, task.NodeId!.Value)).OfType<Volume>()
-                .Where(copy => copy is { IsBound: true, Lock: null }).ToList();
-            if (shared.Count == 0 || state.TasksOf(service.Id).Values.Any(WriterGate.MayRun))
+            var fresh = (
+                from mount in VolumeMounts.Of(state, task)
+                where IsNew(state, mount.Name, task.NodeId!.Value)
+                let copy = volumes.ActiveOn(mount.Name, task.NodeId!.Value)
+                where copy is { Lock: null } && (copy.IsPerNode || IsSharedByDefault(state, service, mount))
+                select copy).ToList();
+            if (!fresh.Exists(copy => copy.IsBound) || state.TasksOf(service.Id).Values.Any(WriterGate.MayRun))
                 continue;
-            foreach (var copy in shared)
-                volumes.Put(copy with { IsPerNode = true, Slots = [state.NameOf(task)] });
+            var others = state.ActiveTasksOf(service.Id).Where(other => other.Slot != task.Slot).Select(state.NameOf);
+            foreach (var copy in fresh)
+                volumes.Put(copy with { IsPerNode = true, Slots = copy.Slots.RemoveRange(others) });
             foreach (var stored in state.ActiveTasksOf(service.Id))
                 if (stored.Slot != task.Slot && stored.NodeId == task.NodeId)
                     tasks[stored.Key] = StopPermit.Unconditional(StopCause.OutdatedCopy, now).Evict(

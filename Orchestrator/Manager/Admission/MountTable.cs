@@ -118,7 +118,10 @@ internal sealed class MountTable(
             return values.With(MountScope.Node, MountRow.SeveralNodes);
         if (ContainerOptions.IsSingleCopy(mount))
             return values.With(MountScope.Shared, MountRow.Stated);
-        if (Deployed(mount) is { ScopeRow: not MountRow.Stated } deployed && HasCopies(mount))
+        var isScaledCache = _hasReplicas && values.Content == MountContent.LogsOrCache && _old is not null
+            && AutoscaleOptions.MaxConcurrency(_old.Spec) <= 1;
+        if (Deployed(mount) is { ScopeRow: not MountRow.Stated } deployed && HasCopies(mount) && !isScaledCache
+            && !HasNewPreset())
             return deployed;
         if (!_hasReplicas)
             return values;
@@ -205,13 +208,15 @@ internal sealed class MountTable(
     private bool IsRestated(Mount mount)
     {
         var old = _old!.Spec;
-        return (old.HasSafeDefaults && PresetOf(old) != _preset) // an older service may get a label from an old file
-            || (IsUnbound(old) && !IsUnbound(spec))
+        return HasNewPreset() || (IsUnbound(old) && !IsUnbound(spec))
             || (IsWritten(mount) && old.Template.AllMounts().Where(other => other.Source == mount.Source).ToList()
                 is [_, ..] before && before.TrueForAll(other => other.ReadOnly));
 
         bool IsUnbound(ServiceSpec one) => !PathCopies.Binds(StatedValues.Apply(one, Default(mount, Backing.Host)));
     }
+
+    /// <summary>A service from before the label may get it from a file that has not changed.</summary>
+    private bool HasNewPreset() => _old!.Spec.HasSafeDefaults && PresetOf(_old.Spec) != _preset;
 
     private bool HasCopies(Mount mount) => VolumeMounts.Of(spec, _old!.Id, slot: 1)
         .Any(volume => volume.Mount.Source == mount.Source && state.CopiesOf(volume.Name).Any());

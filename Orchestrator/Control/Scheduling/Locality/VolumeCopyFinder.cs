@@ -24,9 +24,14 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         if (copies.Count == 0 && Reported.WithDriverOptions(mount.Name) is { } withOptions)
             return withOptions;
 
-        // 3. The task joins the bound copy, which has the data, unless a user has given each node its own.
+        // 3. The task joins the bound copy, which has the data, unless each node is to have its own.
         var isOnlyUserInService = !IsSharedByReplicas(task, mount);
-        var joinsBoundCopy = isOnlyUserInService || StatedScopeOf(task, mount) != MountScope.Node;
+        var joinsBoundCopy = isOnlyUserInService || EffectiveValues.Of(state, task, mount.Mount) switch
+        {
+            { Scope: MountScope.Node, ScopeRow: MountRow.Stated or MountRow.Cluster } => false,
+            { ScopeRow: MountRow.LogsOrCache } => sharing.HasSingleReplicaUser(mount.Name),
+            _ => true,
+        };
         if (joinsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOf(mount, [bound]);
 

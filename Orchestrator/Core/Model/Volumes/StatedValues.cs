@@ -42,7 +42,7 @@ public static class StatedValues
 
     /// <summary>With volume failover, the tasks use the files of whichever node they get.</summary>
     public static bool IsSeparable(ServiceSpec spec, MountValues values) => values.Backing == Backing.Host
-        || (values is { Backing: Backing.Managed, Scope: MountScope.Shared }
+        || (values is { Backing: Backing.Managed, Scope: not MountScope.Replica }
             && AutoscaleOptions.MaxConcurrency(spec) > 1);
 
     /// <returns>an error if an item states a value that its mount cannot have; otherwise null</returns>

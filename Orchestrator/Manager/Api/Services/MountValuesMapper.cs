@@ -40,6 +40,7 @@ internal static class MountValuesMapper
         {
             Backing.Managed => "a named volume",
             Backing.None => mount.Type == MountType.Tmpfs ? "a tmpfs" : "a volume of one task",
+            Backing.Remote => "shared storage",
             _ => "a host path",
         };
         if (values is { Backing: Backing.Managed, Scope: MountScope.Shared, Source.Length: > 0 }

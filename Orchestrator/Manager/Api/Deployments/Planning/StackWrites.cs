@@ -1,3 +1,4 @@
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -219,11 +220,17 @@ internal sealed class StackWrites
     private void AddPins()
     {
         if (_changes.Document.BoundPaths is not { Paths.Count: > 0 } paths
-            || !(_changes.Files.Exists(file => file.IsRotation) || _changes.Services.Exists(Differs)))
+            || !(_changes.Files.Exists(file => file.IsRotation) || _changes.Services.Exists(Differs)
+                || paths.Paths.Keys.Any(IsUnused)))
             return;
         paths = paths with { Services = [.. _changes.Services.Select(change => change.Desired)] };
         Add(new(new BindPaths(_api, _changes.Stack, paths), Caller, "bind mounts") { Tolerates = IsForbidden });
     }
+
+    /// <summary>No task could mount the path, and its files may have been copied to another node since.</summary>
+    private bool IsUnused(string path) =>
+        PathCopies.Around(_changes.State, _changes.Manager.Namespace, MountSources.Normalize(path))
+            .Any(copy => !copy.IsCreated);
 
     private bool Differs(ServiceChange change)
     {
