@@ -2,6 +2,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Control.Nodes;
 
@@ -40,19 +41,22 @@ public static class DrainOutages
             return OutageCause.None;
         // One replica that moves keeps the service available. A sidecar follows its owners.
         var cause = running.Min(
-            task => DisruptionCheck.WithDependencies(state, task).Max(member => CauseOf(state, node, member)));
+            task => DisruptionCheck.WithDependencies(state, task).Max(member => CauseOf(context, node, member)));
         return cause == OutageCause.None && running is [var only]
             && new UpdateProgress(new TaskPlan(context, service.Id), service).Order.StopsFirst(only)
                 ? OutageCause.StopsFirst
                 : cause;
     }
 
-    private static OutageCause CauseOf(StateSnapshot state, Node node, ServiceTask task)
+    private static OutageCause CauseOf(ReconcileContext context, Node node, ServiceTask task)
     {
-        var spec = UpToDate.PlacementOf(state, task);
+        var (state, spec) = (context.State, UpToDate.PlacementOf(context.State, task));
         if (task.PinnedNode is not null || !state.Nodes.Values.Any(
             other => other.IsSchedulable && NodeEligibility.RejectionOf(other, spec) is null))
             return OutageCause.NoOtherNode;
+        // After a failed move, a task keeps running only if the move was requested.
+        if (DrainMoves.WouldMove(state, task, context.Now, out var obstacle) && obstacle is not null)
+            return Draining.MoveRequestOf(node) is null ? OutageCause.LocalData : OutageCause.None;
         if (VolumeDrains.KeepsTask(state, node, task))
             return OutageCause.MovesData;
         return VolumeFailover.IsPinnedByData(state, task) ? OutageCause.LocalData : OutageCause.None;

@@ -64,6 +64,21 @@ public static class DrainMoves
         return group is null ? [] : Start(state, node, group, id, now);
     }
 
+    /// <summary>For a preview: whether <see cref="Next"/> would try to move the task's volumes off its node.</summary>
+    /// <param name="obstacle">why that would fail; null if a node can take them</param>
+    public static bool WouldMove(StateSnapshot state, ServiceTask task, DateTimeOffset now, out string? obstacle)
+    {
+        obstacle = null;
+        var names = VolumeMounts.Of(state, task).Select(mount => mount.Name).ToList();
+        if (names.Count == 0 || state.Node(task.NodeId) is not { } node
+            || Remaining(state, node).FirstOrDefault(copy => names.Contains(copy.Name)) is not { } first)
+            return false;
+        var group = new MoveGroup(state, [first], now);
+        obstacle = group.SourceProblem()
+            ?? (FindTarget(state, group, [], out var rejection) is null ? rejection ?? "no node is active" : null);
+        return true;
+    }
+
     /// <summary>Starts the move to the best untried node. Otherwise waits for a node to recover, or fails.</summary>
     private static ImmutableArray<Change> Start(
         StateSnapshot state, Node node, MoveGroup group, string id, DateTimeOffset now)
@@ -75,17 +90,24 @@ public static class DrainMoves
             return Failure(move, problem);
         if (tried.Count >= MaxTargets)
             return Failure(move, $"gave up after {MaxTargets} nodes");
-        string? firstRejection = null;
-        foreach (var target in TargetsOf(state, group).Where(other => !tried.Contains(other.Id)))
-            if (group.TargetProblem(target) is { } rejection)
-                firstRejection ??= $"no node can take it; for example, {rejection}";
-            else
-                return MoveRecords.Begin(state, group, target, move);
+        if (FindTarget(state, group, tried, out var firstRejection) is { } target)
+            return MoveRecords.Begin(state, group, target, move);
         var targetMayRecover = state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
             && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now));
         if (targetMayRecover)
             return [];
         return Failure(move, firstRejection ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
+    }
+
+    private static Node? FindTarget(StateSnapshot state, MoveGroup group, HashSet<NodeId?> tried, out string? rejection)
+    {
+        rejection = null;
+        foreach (var target in TargetsOf(state, group).Where(other => !tried.Contains(other.Id)))
+            if (group.TargetProblem(target) is { } problem)
+                rejection ??= $"no node can take it; for example, {problem}";
+            else
+                return target;
+        return null;
     }
 
     /// <summary>A database's primary moves after its other replicas (standbys), so it fails over only once.</summary>

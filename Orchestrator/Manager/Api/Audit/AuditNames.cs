@@ -33,7 +33,7 @@ internal static class AuditNames
         SwarmNetwork network => network.Spec.Name,
         ServiceNameRecord name => name.Spec.Name, // like a Kubernetes Service
         SecretOrConfig file => file.Name,
-        Volume volume => EngineNames.DisplayName(volume.Name),
+        Volume volume => volume.HostPath?.Source ?? volume.DisplayName,
         VolumeMove move => string.Join(", ", move.Volumes.Select(EngineNames.DisplayName)),
         Node node => node.Description.Hostname,
         ServiceAccount account => account.Name,

@@ -12,7 +12,7 @@ namespace Orchestrator.Manager.Api.DryRuns;
 internal static class DryRunChanges
 {
     /// <param name="before">of all namespaces, like <paramref name="after"/></param>
-    public static DryRunDto Between(StateSnapshot before, StateSnapshot after)
+    public static DryRunDto Between(StateSnapshot before, StateSnapshot after, DateTimeOffset now)
     {
         var objects = StateDifference.Between(before, after).Select(key => (
             Old: StoredKinds.Of(key.Table).Find(before, key.Key), Next: StoredKinds.Of(key.Table).Find(after, key.Key)))
@@ -29,7 +29,7 @@ internal static class DryRunChanges
                     .OrderBy(change => change.Kind, StringComparer.Ordinal)
                     .ThenBy(change => change.Name, StringComparer.Ordinal),
                 .. objects.Select(pair => pair.Old).OfType<Node>()
-                    .SelectMany(node => DisplacedTasks.Of(before, after, node.Id)),
+                    .SelectMany(node => DisplacedTasks.Of(before, after, node.Id, now)),
             ],
         };
     }

@@ -54,9 +54,10 @@ internal static class DryRunRequests
             .Concat(body?["Warnings"]?.AsArray().Select(warning => $"{warning}") ?? []).ToList();
         http.Response.Headers.Remove(WarningHeader.Name);
         http.Response.Headers[DryRunDto.Header] = "true";
-        var plan = DryRunChanges.Between(cluster.Start, cluster.State) with
+        var now = real.Time.GetUtcNow();
+        var plan = DryRunChanges.Between(cluster.Start, cluster.State, now) with
         {
-            Warnings = warnings, Outages = DryRunOutages.Between(cluster.Start, cluster.State, real.Time.GetUtcNow()),
+            Warnings = warnings, Outages = DryRunOutages.Between(cluster.Start, cluster.State, now),
         };
         await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DryRunDto);
     }
