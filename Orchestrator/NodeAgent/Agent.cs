@@ -71,9 +71,10 @@ public sealed partial class Agent : IDisposable
             Unavailable = outage => _worker!.Apply(outage),
         });
         _archive = new ArchiveCollector(context, () => runners!.Records(), () => _managers!);
+        var engineUse = new EngineUseClient(this, context.Identity, context.Clock);
         _runtimeCalls = new RuntimeCalls(context, _lister, () => _engineMonitor.Current)
         {
-            BeforeRemoval = _archive.SaveOutputAsync,
+            BeforeRemoval = _archive.SaveOutputAsync, QueryLeader = engineUse.ReadAsync,
         };
         runners = new RunnerTable(context, _runtimeCalls, new TaskRunnerEvents
         {
@@ -99,8 +100,7 @@ public sealed partial class Agent : IDisposable
             Sampled = () => _sessions!.Wake(), PressureChanged = _engineMonitor.SetMemoryPressure,
         };
         _images = new ImageAgent(context, storage, runners, _engineMonitor.RequestRefresh);
-        _imageGuard = new ImageGuard(
-            context, storage, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
+        _imageGuard = new ImageGuard(context, storage, engineUse.ReadAsync);
         storage.Images?.Changed = () =>
         {
             _engineMonitor.OnNetworkingOrImagesChanged();

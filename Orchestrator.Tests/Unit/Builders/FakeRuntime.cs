@@ -29,8 +29,8 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     /// <summary>A notice reported for every prepared task; empty for none.</summary>
     public string Notice { get; set; } = "";
 
-    /// <summary>The claim that an inspection finds; a listing has none.</summary>
-    public WriterClaim? Claim { get; set; }
+    /// <summary>The facts that an inspection finds; a listing has none.</summary>
+    public ContainerFacts? Facts { get; set; }
 
     /// <summary>Supplies the results of commands executed in containers.</summary>
     public Func<string, ExecResult> Answer { get; set; } = static _ => new ExecResult(0, "");
@@ -113,7 +113,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
             task.Notify(Notice);
         _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { NameInPod = nameInPod, Hostname = task.Container.Hostname });
         if (InspectsCreated)
-            task.Inspected(_containers[id] with { Claim = Claim });
+            task.Inspected(_containers[id] with { Facts = Facts });
         return id;
     }
 
@@ -163,7 +163,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct)
     {
         await CallAsync($"inspect {containerId}", ct);
-        return _containers.TryGetValue(containerId, out var found) ? found with { Claim = Claim } : null;
+        return _containers.TryGetValue(containerId, out var found) ? found with { Facts = Facts } : null;
     }
 
     public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)

@@ -1,6 +1,6 @@
 using Microsoft.CodeAnalysis.CSharp.Syntax;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.StoredData;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Tests.Support.Harness;
 
 namespace Orchestrator.Tests.Unit.Rules;
@@ -9,18 +9,28 @@ namespace Orchestrator.Tests.Unit.Rules;
 [Category("Slow")]
 public sealed class GuessTests
 {
-    [TestCase(nameof(DatabaseImages)), TestCase(nameof(ImageDefaults))]
-    public void Only_the_API_uses_the_table_of_images(string type) =>
-        Assert.That(UsersOf(type).Where(file => !file.IsIn("Core/Guesses", "Manager/Api")).Select(file => file.Path), Is.Empty);
+    private static readonly HashSet<string> Guesses =
+        [.. typeof(ImageDefaults).Assembly.GetTypes().Where(type => type is { IsNested: false } && type.Namespace == typeof(ImageDefaults).Namespace).Select(type => type.Name)];
+
+    [Test]
+    public void Only_the_API_and_the_intake_of_facts_use_the_guesses()
+    {
+        var users = SourceTree.Product.Where(file => !file.IsIn("Manager/Api", "Manager/Admission"))
+            .Where(file => file.Nodes.OfType<NameSyntax>().Any(name => name.ToString() == typeof(ImageDefaults).Namespace)
+                || file.Nodes.OfType<SimpleNameSyntax>().Any(name => Guesses.Contains(name.Identifier.Text)));
+        Assert.That(users.Select(file => Path.GetFileName(file.Path)), Is.EquivalentTo(["StatusDecision.cs", "DispatchingEndpoints.cs"]));
+    }
+
+    [Test]
+    public void Controllers_and_agents_cannot_reference_the_guesses() => Assert.That(
+        new[] { typeof(ServiceSpec), typeof(Control.Store.StateSnapshot), typeof(NodeAgent.Agent) }
+            .SelectMany(type => type.Assembly.GetReferencedAssemblies().Append(type.Assembly.GetName())).Select(name => name.Name),
+        Has.None.EqualTo(typeof(ImageDefaults).Assembly.GetName().Name));
 
     [Test]
     public void The_defaults_of_version_0_5_apply_only_where_it_has_stored_none() => Assert.That(
         UsersOf(nameof(UnstoredDefaults)).Select(file => Path.GetFileName(file.Path)),
         Is.EquivalentTo(["RevisionDefaults.cs", "SavedAssignments.cs"]));
-
-    [TestCase(nameof(DataDirectory)), TestCase(nameof(ServerCommands)), TestCase("DumpCommands"), TestCase(nameof(DatabaseServers))]
-    public void The_rules_for_stored_data_use_no_guess_that_may_change(string type) =>
-        Assert.That(UsersOf(type).Where(file => file.IsIn("Core/StoredData")).Select(file => file.Path), Is.Empty);
 
     [Test]
     public void The_manual_prints_the_table_and_the_table_gains_no_names()

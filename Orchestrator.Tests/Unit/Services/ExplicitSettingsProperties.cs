@@ -1,6 +1,6 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Services;

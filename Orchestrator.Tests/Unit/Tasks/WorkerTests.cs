@@ -30,34 +30,34 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task A_database_reports_its_claim_before_it_may_start_and_in_every_later_status()
+    public async Task A_writer_reports_its_facts_before_it_may_start_and_in_every_later_status()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Runtime.Claim = new() { Target = "/data", Server = DatabaseKind.Postgres };
+        rig.Runtime.Facts = new() { WritableTargets = ["/data"] };
 
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Writer()));
         await rig.UntilAsync(1, TaskState.Running);
         rig.Runtime.Exit(Assignments.Id(1), 1);
         await rig.AdvanceUntilAsync(1, TaskState.Failed, TimeSpan.FromMilliseconds(100));
 
-        Assert.That(rig.Reports[Assignments.Id(1)].Where(status => status.State >= TaskState.Ready).Select(status => status.Claim),
-            Has.All.EqualTo(rig.Runtime.Claim));
+        Assert.That(rig.Reports[Assignments.Id(1)].Where(status => status.State >= TaskState.Ready).Select(status => status.Facts.Single()),
+            Has.All.EqualTo(rig.Runtime.Facts));
     }
 
     [Test]
-    public async Task A_database_that_an_earlier_version_started_reports_its_claim_without_a_restart()
+    public async Task A_writer_that_an_earlier_version_started_reports_its_facts_without_a_restart()
     {
         await using var earlier = await new WorkerRig().StartAsync();
         earlier.Worker.Apply(Assignments.Complete(1, Assignments.Writer()));
         await earlier.UntilAsync(1, TaskState.Running);
         await using var rig = new WorkerRig();
         rig.Runtime.Add(earlier.Runtime.Containers.Single());
-        rig.Runtime.Claim = new() { Target = "/data", Server = DatabaseKind.Postgres };
+        rig.Runtime.Facts = new() { WritableTargets = ["/data"] };
 
         await rig.StartAsync(TaskRecord.New(Assignments.Writer() with { StoredStatus = earlier.StatusOf(1)! }));
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Writer()));
 
-        await Eventually.True("the claim is reported", () => rig.StatusOf(1) is { State: TaskState.Running, Claim: not null });
+        await Eventually.True("the facts are reported", () => rig.StatusOf(1) is { State: TaskState.Running, Facts.IsEmpty: false });
         Assert.That(rig.Runtime.CountOf("stop"), Is.Zero);
     }
 

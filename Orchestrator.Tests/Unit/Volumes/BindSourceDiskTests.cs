@@ -12,15 +12,15 @@ internal sealed class BindSourceDiskTests
         var (disk, isMounted) = (Directory.CreateDirectory($"{root}/disk").FullName, true);
         var disks = new BindSourceDisks($"{root}/records", () => isMounted ? ["/", disk] : ["/"]);
         Directory.CreateSymbolicLink($"{root}/link", "disk");
-        var container = new ContainerSpec { Image = "db", Mounts = [new() { Source = $"{root}/{name}{folder}", Target = "/data" }] };
+        Mount[] mounts = [new() { Source = $"{root}/{name}{folder}", Target = "/data" }];
         try
         {
-            await disks.RequireMountedAsync(container, default);
+            await disks.RequireMountedAsync(mounts, default);
             isMounted = false;
             await Assert.ThatAsync(
-                () => disks.RequireMountedAsync(container, default), Throws.TypeOf<RuntimeException>().With.Message.Contains("not mounted"));
+                () => disks.RequireMountedAsync(mounts, default), Throws.TypeOf<RuntimeException>().With.Message.Contains("not mounted"));
             await File.WriteAllTextAsync($"{Directory.CreateDirectory(disk + folder).FullName}/start", "");
-            await disks.RequireMountedAsync(container, default);
+            await disks.RequireMountedAsync(mounts, default);
         }
         finally
         {

@@ -1,4 +1,4 @@
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -32,15 +32,12 @@ public sealed class DatabaseServersTests
     [TestCase("pg_dump|-f|/backups/daily.sql", "/backups", false)]
     [TestCase("sh|-c|pg_dump -h db >/dump.sql", "/var/lib/postgresql/data", true)]
     [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; exec postgres", "/pg", true)]
-    [TestCase("sh|-c|pg_ctl start; pg_dump >/pg/dump.sql", "/pg", true)]
-    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; /start.sh", "/pg", true)]
-    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql; /start", "/pg", true)]
-    [TestCase("sh|-c|pg_dump -h db >/pg/dump.sql && if true; then TZ=UTC supervisord; fi", "/pg", true)]
-    [TestCase("sh|-c|echo $(serve); pg_dump -h db >/pg/dump.sql", "/pg", true)]
-    [TestCase("/start|pg_dump", "/pg", true)]
-    [TestCase("/start", "/pg", true)]
+    [TestCase("/backup.sh", "/backups", false)]
+    [TestCase("sh|-c|pg_dump -h db >/b/dump.sql && rclone copy /b remote:", "/b", false)]
+    [TestCase("/start", "/var/lib/postgresql", true)]
+    [TestCase("/start|-D|/pg", "/pg", true)]
     [TestCase("bash|-ec|f=/b/$(date +%F).sql\nPGPASSWORD=\"${PW}\" pg_dump \\\n db >$f 2>&1 && gzip $f; sleep 1d & wait", "/b", false)]
-    public void A_command_that_only_takes_dumps_claims_no_mount(string args, string target, bool hasClaim)
+    public void A_command_that_starts_no_known_server_claims_only_a_data_directory(string args, string target, bool hasClaim)
     {
         ContainerSpec container = new()
         {

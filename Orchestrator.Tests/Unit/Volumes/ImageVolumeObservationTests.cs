@@ -86,24 +86,14 @@ internal sealed class ImageVolumeObservationTests
         Assert.That(AnonymousVolumes.Of(container), Is.Not.Empty, "it is deleted with the container");
     }
 
-    [TestCase("apache2-foreground", "volume", true, false), TestCase("apache2-foreground", "folder", true, false)]
-    [TestCase("apache2-foreground", "file", true, true), TestCase("apache2-foreground", "volume", false, true)]
-    [TestCase("mysqld", "volume", true, true)]
-    public void Data_mounted_inside_makes_it_disposable_except_for_a_database(string command, string inner, bool isWritable, bool isReported)
+    [Test]
+    public void A_mount_inside_is_left_out_of_the_volume()
     {
-        var container = Container("/srv", command);
-        container.Mounts!.Add(new()
-        {
-            Type = inner == "volume" ? "volume" : "bind", Name = "content", Destination = "/srv/content", RW = isWritable,
-            Source = inner == "file" ? Environment.ProcessPath! : _root,
-        });
+        var container = Container("/srv");
+        container.Mounts!.Add(new() { Type = "volume", Name = "content", Destination = "/srv/content", RW = true, Source = _root });
 
-        Assert.That(AnonymousVolumes.OfImage(container, "").SelectMany(found => found.MountPoints), Is.EqualTo(isReported ? ["content"] : Array.Empty<string>()));
+        Assert.That(AnonymousVolumes.OfImage(container, "").SelectMany(found => found.MountPoints), Is.EqualTo(["content"]));
     }
-
-    [TestCase("mysqld", true), TestCase("mongod", true), TestCase("redis-server", false), TestCase("/backup.sh", false)]
-    public void Only_the_server_of_a_database_is_reported_as_one(string command, bool isDatabase) =>
-        Assert.That(AnonymousVolumes.OfImage(Container("/data", command), "").Single().Volume.IsOfDatabase, Is.EqualTo(isDatabase));
 
     [Test]
     public void The_volume_of_another_container_is_not_reported()

@@ -2,7 +2,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
 
@@ -48,7 +48,7 @@ public sealed class ReportedDatabaseTests
     {
         _shop = await CommandCluster.StartAsync();
         Cluster.Plane.Propose(new() { Format = Transaction.CurrentFormat });
-        Cluster.ClaimOf = Inspect;
+        Cluster.FactsOf = Inspect;
     }
 
     [TearDown]
@@ -133,7 +133,7 @@ public sealed class ReportedDatabaseTests
     public async Task Servers_on_different_nodes_are_kept_apart_if_their_path_is_on_a_shared_file_system(
         [Values("postgres", "shop/db")] string image, [Values] bool areReplicas, [Values] bool isShared)
     {
-        Cluster.ClaimOf = container => Inspect(container)! with { IsOnSharedFileSystem = isShared };
+        Cluster.FactsOf = container => Inspect(container)! with { SharedPaths = isShared ? [Directory] : [] };
         await CreateAsync("db", $"{(areReplicas ? "--replicas 2" : OnA)} {Folder} {image}");
         if (!areReplicas)
             await _shop.RunAsync($"service create -d --no-resolve-image --name two --constraint node.id==b {Folder} {image}");
@@ -177,10 +177,10 @@ public sealed class ReportedDatabaseTests
     [Test]
     public async Task A_server_that_has_reported_nothing_is_recognized_by_its_second_replica()
     {
-        Cluster.ClaimOf = _ => null;
+        Cluster.FactsOf = _ => null;
         await CreateAsync("db", $"{Data} shop/db");
         var server = Writers.Single();
-        Cluster.ClaimOf = Inspect;
+        Cluster.FactsOf = Inspect;
         await _shop.SucceedAsync("service scale -d db=2");
         Assert.That(Writers.Select(task => task.Id), Is.EqualTo([server.Id]));
         await _shop.SucceedAsync("service update -d --label-add a=b db");
@@ -199,7 +199,7 @@ public sealed class ReportedDatabaseTests
     {
         await CreateAsync("db", $"{Data} shop/db");
         var container = State.ServiceNamed("db")!.Spec.Template.Container with { Image = image };
-        Assert.That(SecondWriters.Problem(State, container, Inspect(container), Writers.Single().NodeId!.Value) is not null,
+        Assert.That(SecondWriters.Problem(State, container, DatabaseServers.ClaimOf(Merged(container)!), Writers.Single().NodeId!.Value) is not null,
             Is.EqualTo(isRefused));
     }
 
@@ -303,12 +303,18 @@ public sealed class ReportedDatabaseTests
     private Task<string> CreateAsync(string name, string arguments) =>
         _shop.SucceedAsync($"service create -d --no-resolve-image --name {name} {arguments}");
 
+    private static ContainerFacts? Inspect(ContainerSpec container) => Merged(container) is not { } merged ? null : new()
+    {
+        Image = merged.Image, Entrypoint = merged.Command, Command = merged.Args, Variables = merged.Env,
+        WritableTargets = [.. WritableMounts.Of(merged).Select(mount => mount.Target)],
+    };
+
     /// <summary>Merges the spec with its image, as an engine does.</summary>
-    private static WriterClaim? Inspect(ContainerSpec container) =>
-        Images.GetValueOrDefault(container.Image.Split(':')[0]) is not { } image ? null : DatabaseServers.ClaimOf(container with
+    private static ContainerSpec? Merged(ContainerSpec container) =>
+        Images.GetValueOrDefault(container.Image.Split(':')[0]) is not { } image ? null : container with
         {
             Command = image.Command, Args = container.Args.IsEmpty ? image.Args : container.Args, Env = [.. image.Env, .. container.Env],
-        });
+        };
 
     private static ContainerSpec Image(string name, string entrypoint, string cmd, string variable) =>
         new() { Image = name, Command = [entrypoint], Args = [cmd], Env = [variable] };

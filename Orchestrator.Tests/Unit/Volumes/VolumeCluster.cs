@@ -24,8 +24,8 @@ internal sealed class VolumeCluster
 
     public StateSnapshot State => Plane.State;
 
-    /// <summary>The claim that a node finds in a container that it has created.</summary>
-    public Func<ContainerSpec, WriterClaim?> ClaimOf { get; set; } = _ => null;
+    /// <summary>What a node finds in a container that it has created.</summary>
+    public Func<ContainerSpec, ContainerFacts?> FactsOf { get; set; } = _ => null;
 
     /// <summary>What a node reports about a task that enters the state.</summary>
     public Func<ServiceTask, TaskState, ImmutableArray<ImageVolume>> ImageVolumesOf { get; set; } = (_, _) => [];
@@ -145,7 +145,7 @@ internal sealed class VolumeCluster
         {
             State = state, Timestamp = Plane.Now, Container = state == TaskState.Rejected ? null : new(), Volumes = ImageVolumesOf(task, state),
         };
-        status = status with { Claim = task.Status.Claim ?? ClaimOf(State.SpecOf(task).Template.Container) };
+        status = status with { Facts = FactsOf(State.SpecOf(task).Template.Container) is { } facts ? [facts] : [] };
         Plane.Apply([.. StatusDecision.Decide(State, [new(task.NodeId!.Value, new() { TaskId = task.Id, Status = status })], Plane.Now)]);
     }
 

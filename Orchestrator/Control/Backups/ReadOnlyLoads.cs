@@ -18,9 +18,7 @@ internal static class ReadOnlyLoads
         return
         [
             .. WritableMounts.Of(state.SpecOf(writer).Template).GroupBy(mount => mount.Source)
-                .Where(mounts => MountSources.MayContainData(mounts.Key)
-                    && mounts.All(TemporaryServices.LooksLikeConfiguration))
-                .Select(mounts => mounts.Key),
+                .Where(mounts => mounts.All(state.DataOf(writer).IsConfiguration)).Select(mounts => mounts.Key),
         ];
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
@@ -22,45 +23,66 @@ internal static class TemporaryServices
         var sourceMounts = uses.Select(item => item.Mount.Source).ToHashSet();
         var template = uses.Where(use => use.Owner is not null)
             .Aggregate(original.Template, (current, use) => KeptVolumes.AddMount(current, use.Owner!, use.Mount));
+        var data = state.DataOf(sourceTask);
         var spec = new ServiceSpec
         {
             Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
             HasSafeDefaults = original.HasSafeDefaults, // restricts a read-only Docker socket
             Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !IsInherited(key)))
                 .Add(LabelNames.Semantics, DataDefaults.Swarm), // it must leave no volume behind
-            Template = template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
+            Template = template.MapContainers(item => item with { Mounts = [.. item.Mounts.SelectMany(Isolated)] })
                 with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
         };
         return Revisions.First(state.In(run.Namespace), new Service
         {
             Id = new ServiceId(run.Id), Meta = ObjectMeta.New(now), Spec = spec,
             RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
-        }, state.DefaultsOf(sourceTask));
+        }, state.DefaultsOf(sourceTask) with
+        {
+            Data = state.AllowsNewFields() ? ValuesOf(spec.Template, data, run.Volume) : null,
+        });
 
         // The target (run.Volume) replaces the backed-up volume. Other writable data becomes an anonymous volume.
-        Mount Isolated(Mount mount)
+        // Configuration is mounted read-only, so a wrong value can only make the service fail to start.
+        Mount[] Isolated(Mount mount)
         {
             if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))
-                return mount with { Source = run.Volume };
+                return [mount with { Source = run.Volume }];
             if (!IsSharedAndWritable(mount))
-                return mount;
-            return LooksLikeConfiguration(mount)
-                ? mount with { ReadOnly = true }
-                : new Mount { Type = MountType.Volume, Target = mount.Target };
+                return [mount];
+            if (data.IsConfiguration(mount))
+                return [mount with { ReadOnly = true }];
+            return IsSystemPath(data, mount) ? [] : [new() { Type = MountType.Volume, Target = mount.Target }];
         }
     }
+
+    /// <summary>The service waits for the target volume, and leaves no volume without a name behind.</summary>
+    private static DataValues ValuesOf(TaskTemplate template, DataValues original, string target) => original with
+    {
+        Mounts =
+        [
+            .. from item in template.PodContainers().Select(item => (item.Name, item.Container))
+                   .Prepend((Name: "", template.Container))
+               from mount in item.Container.Mounts.Add(new() { Target = "" }) // stands for the image's volumes
+               let own = new MountValues { Source = mount.Source, Target = MountSources.Normalize(mount.Target) }
+               select mount.Source.Length == 0
+                   ? own with { Container = item.Name, Backing = Backing.None, Scope = MountScope.Replica }
+                   : mount.Source == target ? own : original.Find(mount) ?? own,
+        ],
+    };
 
     /// <summary>Reports how each writable bind mount is treated, because that depends on a guess.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
     {
         if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
             return [];
+        var data = state.DataOf(sourceTask);
         return state.SpecOf(sourceTask).Template.AllMounts()
             .Where(mount => mount.Type == MountType.Bind && IsSharedAndWritable(mount))
-            .Select(mount => LooksLikeConfiguration(mount)
+            .Select(mount => data.IsConfiguration(mount)
                 ? $"the temporary service mounts {mount.Target} read-only, because it looks like configuration"
-                : $"the temporary service gets an empty {mount.Target}. If it needs those files, make that mount "
-                    + "read-only").Distinct();
+                : $"the temporary service {(IsSystemPath(data, mount) ? "does not mount" : "gets an empty")} "
+                    + $"{mount.Target}. If it needs those files, make that mount read-only").Distinct();
     }
 
     public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
@@ -73,9 +95,6 @@ internal static class TemporaryServices
     private static bool IsSharedAndWritable(Mount mount) =>
         mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch();
 
-    /// <summary>Detects configuration mounts, on which Compose files often omit <c>:ro</c>. They are mounted read-only,
-    /// so a wrong guess can only make the temporary service fail to start.</summary>
-    internal static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
-        && (Path.HasExtension(mount.Target)
-            || mount.Target.Split('/') is ["", "etc" or "docker-entrypoint-initdb.d", ..]);
+    /// <summary>It may be a socket or a file, which no volume can replace, or a folder that must be writable.</summary>
+    private static bool IsSystemPath(DataValues data, Mount mount) => data.Find(mount)?.Content == MountContent.System;
 }

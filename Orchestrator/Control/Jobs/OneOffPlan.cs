@@ -73,7 +73,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     /// if either side claims it or that task is exclusive, and otherwise only causes a warning.</summary>
     private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
-        var data = WritableDataOf(spec).ToList();
+        var data = state.DataOf(source).DataOf(spec.Template).ToList();
         if (data.Count == 0)
             return new(spec, null);
         var shared = (
@@ -126,9 +126,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 
     private static string TargetsOf(IEnumerable<Mount> mounts) =>
         string.Join(", ", mounts.Select(mount => mount.Target).Distinct());
-
-    private static IEnumerable<Mount> WritableDataOf(ServiceSpec spec) =>
-        WritableMounts.Of(spec.Template).Where(mount => MountSources.IsData(mount.Source));
 
     private static bool IsOutOfCrashLoop(ServiceTask task, DateTimeOffset now) =>
         task is { Restart: null or { Failures: 0 } } or { Restart.Failures: 1, RunningSince: not null }

@@ -17,7 +17,8 @@ public static class ServiceGroups
         if (DefaultOf(state, service) is not { } group)
             return [];
         var similar = StackPeersOf(state, service).Where(other => DefaultOf(state, other)?.Name == group.Name).ToList();
-        var writers = similar.Append(service).SelectMany(DataOf, (writer, mount) => (writer, mount.Source))
+        var writers = similar.Append(service)
+            .SelectMany(writer => DataOf(state, writer), (writer, mount) => (writer, mount.Source))
             .ToLookup(pair => pair.Source, pair => pair.writer);
         var targets = OwnTargetsOf(service).ToHashSet();
         return targets.Count == 0 ? [] : [.. similar.Where(IsMember)];
@@ -27,7 +28,7 @@ public static class ServiceGroups
             : OwnTargetsOf(other).Any(targets.Contains);
 
         // Services that write to one volume or path share their data, so they are not replicas of each other.
-        IEnumerable<string> OwnTargetsOf(Service member) => DataOf(member)
+        IEnumerable<string> OwnTargetsOf(Service member) => DataOf(state, member)
             .Where(mount => writers[mount.Source].All(other => other.Id == member.Id || ArePinnedApart(member, other)))
             .Select(mount => MountSources.Normalize(mount.Target));
     }
@@ -74,7 +75,7 @@ public static class ServiceGroups
     {
         var spec = service.Spec;
         var applies = spec.Template.HasMounts() && StackOf(service) is not null && HasOneReplica(service)
-            && !ServiceOptions.Group.IsSet(spec) && DataOf(service).Any() && !DisruptionBudget.Of(spec).Any();
+            && !ServiceOptions.Group.IsSet(spec) && DataOf(state, service).Any() && !DisruptionBudget.Of(spec).Any();
         return applies ? state.DefaultsOf(service).Group : null;
     }
 
@@ -89,6 +90,6 @@ public static class ServiceGroups
 
     private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
 
-    private static IEnumerable<Mount> DataOf(Service service) =>
-        WritableMounts.Of(service.Spec.Template).Where(mount => MountSources.MayContainData(mount.Source));
+    private static IEnumerable<Mount> DataOf(StateSnapshot state, Service service) =>
+        state.DataOf(service).DataOf(service.Spec.Template);
 }

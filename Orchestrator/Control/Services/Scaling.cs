@@ -39,7 +39,8 @@ internal static class Scaling
     /// <summary>Replicas with data or numbered host names, as in a database cluster, must keep slots 1 to N.</summary>
     private static bool NeedsContiguousSlots(TaskPlan plan, Service service) =>
         service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
-        || (StableHostnames.ApplyTo(service.Spec) && KeptData.MountsOf(service.Spec.Template.Container).Any())
+        || (StableHostnames.ApplyTo(service.Spec)
+            && plan.State.DataOf(service).DataOf(service.Spec.Template.Container).Any())
         || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
             && (KeptVolumes.Of(plan.State, service.Spec).Any() || service.Spec.Template.AllMounts().Any(
                 mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount))));

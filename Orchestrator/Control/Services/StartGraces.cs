@@ -18,10 +18,11 @@ public static class StartGraces
             || (statedPeriod > TimeSpan.Zero && statedPeriod <= NoStartPeriod))
             return null;
         var deadline = ServiceOptions.UpdateDeadline.Of(service.Spec);
+        var targets = TargetsOf(spec, state.DataOf(task));
         return new()
         {
             Limit = deadline > MinLimit ? deadline : MinLimit,
-            Targets = [.. TargetsOf(spec).Where(target => !IsAddedByUpdateWithRollback(state, service, target))],
+            Targets = [.. targets.Where(target => !IsAddedByUpdateWithRollback(state, service, target))],
             IsFirstOnNode = service.UpdateStatus is not { IsInProgress: true } && !HasRunOnNode(state, task),
             CoversResume = state.DefaultsOf(task).StartPeriod is not null,
         };
@@ -31,16 +32,16 @@ public static class StartGraces
     internal static bool IsSpared(StateSnapshot state, ServiceTask task) => task.Status.State == TaskState.Starting
         && (task.Status.Details.IsInStartGrace || state.DefaultsOf(task).StartPeriod is not null);
 
-    private static IEnumerable<string> TargetsOf(ServiceSpec spec) => spec.Template.AllContainers()
-        .SelectMany(KeptData.MountsOf).Where(mount => !VolumeMounts.IsPerTask(mount))
-        .Select(mount => MountSources.Normalize(mount.Target));
+    private static IEnumerable<string> TargetsOf(ServiceSpec spec, DataValues data) => data.DataOf(spec.Template)
+        .Where(mount => !VolumeMounts.IsPerTask(mount)).Select(mount => MountSources.Normalize(mount.Target));
 
     /// <summary>The service has worked without that volume, so a failing check more likely shows a broken version.
     /// </summary>
     private static bool IsAddedByUpdateWithRollback(StateSnapshot state, Service service, string target) =>
         service is { UpdateStatus: { IsInProgress: true, From: { } from } }
         && service.Spec.Update?.FailureAction == FailureAction.Rollback
-        && state.Revision(service.Id, from) is { } former && !TargetsOf(former.Spec).Contains(target);
+        && state.Revision(service.Id, from) is { } former
+        && !TargetsOf(former.Spec, RevisionDefaults.DataOf(former)).Contains(target);
 
     private static bool HasRunOnNode(StateSnapshot state, ServiceTask task) =>
         task.Restart is not null && state.TasksOn(task.NodeId!.Value).Values.Any(old =>

@@ -8,8 +8,10 @@ public static class RevisionDefaults
     public static ResolvedDefaults Of(ServiceRevision revision) =>
         revision.StoredDefaults ?? UnstoredDefaults.Of(revision.Spec);
 
-    public static DataValues DataOf(ServiceRevision revision) =>
-        Of(revision).Data ?? UnstoredMounts.Of(revision.Spec, Of(revision));
+    public static DataValues DataOf(ServiceRevision revision) => DataOf(revision.Spec, Of(revision));
+
+    public static DataValues DataOf(ServiceSpec spec, ResolvedDefaults defaults) =>
+        defaults.Data ?? UnstoredMounts.Of(spec, defaults);
 
     /// <summary>The table's values. <see cref="Volumes.EffectiveValues"/> adds the stated ones.</summary>
     public static DataValues DataOf(this StateSnapshot state, Service service) =>

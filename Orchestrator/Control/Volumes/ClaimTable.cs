@@ -40,7 +40,7 @@ internal sealed class ClaimTable(StateSnapshot state, ImmutableArray<ServiceTask
         where files.Claim.Scope == ClaimScope.All
         from other in TasksOfOtherServices()
         where other is { MayStart: true, Status.Error: "" } && UnreportedClaims.MayFollow(state, other)
-            && UnreportedClaims.Uses(state.SpecOf(other), files.Source)
+            && UnreportedClaims.Uses(state, other, files.Source)
             && (files.SpansNodes || MayRunOn(other, state.Node(task.NodeId)))
         select other;
 

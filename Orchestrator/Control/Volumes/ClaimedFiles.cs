@@ -26,7 +26,7 @@ public sealed record ClaimedFiles(string Location, WriterClaim Claim, bool IsRem
         from mount in SingleWriter.MountsOf(spec.Template, claim)
         select Of(spec.Namespace, mount, claim) with
         {
-            IsServerOnFileShare = spec.HasSafeDefaults && claim.Server != DatabaseKind.None
+            IsServerOnFileShare = claim.Server != DatabaseKind.None
                 && (claim.IsOnSharedFileSystem || VolumeDrivers.IsFileShare(mount.Volume?.Driver)),
         };
 

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Affinities;
-using Orchestrator.Core.Guesses;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -18,8 +17,7 @@ public static class ReplicaSharing
         && !mount.Source.Contains("{{", StringComparison.Ordinal)
         && spec.Template.AllMounts().Any(other => other.Source == mount.Source && !other.ReadOnly)
         && VolumeFailover.Of(state, spec) == FailoverPolicy.Never
-        && defaults.Claims.IsEmpty && ServiceOptions.SingleWriter.Of(spec).IsEmpty && !StatesSpread(spec)
-        && !StatesServer(spec.Template.Container);
+        && defaults.Claims.IsEmpty && ServiceOptions.SingleWriter.Of(spec).IsEmpty && !StatesSpread(spec);
 
     /// <summary>The nodes whose copies have diverged already. Each keeps its copy, because choosing one would abandon
     /// the data in the others. A Docker volume without a record counts too, unless a copy was ever given up.</summary>
@@ -37,20 +35,6 @@ public static class ReplicaSharing
                 where copies.All(copy => copy.NodeId != node.Id) && NodeEligibility.Allows(node, spec)
                 select (node.Id, node.Description.Hostname));
         return nodes.Count > 1 ? nodes : [];
-    }
-
-    /// <summary>Other programs use /data/db too, so that path needs the report of a node. Services often share a file
-    /// of variables with their database, so only <c>PGDATA</c> counts, and only if it is on a writable mount.</summary>
-    private static bool StatesServer(ContainerSpec container)
-    {
-        container = container with
-        {
-            Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db"),
-        };
-        var mountsData = DataDirectory.Of(container, DatabaseKind.Postgres) is not null;
-        var env = container.Env
-            .RemoveAll(entry => !mountsData || !entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        return DatabaseServers.KindOf(container with { Env = env }) != DatabaseKind.None;
     }
 
     private static bool StatesSpread(ServiceSpec spec) =>

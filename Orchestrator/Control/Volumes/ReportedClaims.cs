@@ -1,10 +1,9 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Adds the claim that a node has found in a container's configuration to the stored defaults. Admission sees
+/// <summary>Adds the claim that a created container's facts have revealed to the stored defaults. Admission sees
 /// only an image's name: a private or local image is known once a node has created the container. Pure.</summary>
 public static class ReportedClaims
 {
@@ -46,8 +45,9 @@ public static class ReportedClaims
         if (hasData && !claims.Any(IsCoveredBy))
             claims = claims.RemoveAll(claim => HasSameTarget(claim) && claim.Scope == ClaimScope.Service).Add(reported);
         // An image with a database's name is known at admission, which gives its replicas a copy per node.
-        if (reported.Target.Length == 0 && defaults.Claims.IsEmpty && spec.HasSafeDefaults)
-            claims = claims.AddRange(LikelyDataOf(spec.Template.Container).Select(
+        if (reported.Target.Length == 0 && defaults.Claims.IsEmpty
+            && RevisionDefaults.DataOf(spec, defaults) is { ServersFailOver: false } data)
+            claims = claims.AddRange(LikelyDataOf(spec.Template.Container, data).Select(
                 mount => reported with { Target = mount.Target, Scope = ClaimScope.Service }));
         if (reported.IsOnSharedFileSystem)
             claims = ImmutableArray.CreateRange(
@@ -62,10 +62,10 @@ public static class ReportedClaims
     }
 
     /// <summary>For a server whose directory is unknown. Other bind mounts often hold only its configuration.</summary>
-    private static IEnumerable<Mount> LikelyDataOf(ContainerSpec container)
+    private static IEnumerable<Mount> LikelyDataOf(ContainerSpec container, DataValues data)
     {
         var mounts = WritableMounts.Of(container).ToList();
-        if (mounts.FindAll(mount => DatabaseServers.IsUsualDataTarget(mount.Target)) is [_, ..] usual)
+        if (mounts.FindAll(mount => data.Find(mount)?.Content == MountContent.ServerData) is [_, ..] usual)
             return usual;
         return mounts.Exists(VolumeMounts.IsPerSlot) ? [] : mounts.Where(VolumeMounts.IsLocal);
     }

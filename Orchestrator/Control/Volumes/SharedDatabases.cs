@@ -10,16 +10,10 @@ public static class SharedDatabases
     {
         if (state.Node(task.NodeId) is not { IsDown: true, Status.HasLeft: false } node)
             return false;
-        var spec = state.SpecOf(task);
-        return AppliesTo(spec) && task.PinnedNode is null && WriterGate.MayRun(task)
-            && !WriterClaims.Of(state, task).IsEmpty
+        return !ServiceOptions.Exclusive.Of(state.SpecOf(task)) && task.PinnedNode is null && WriterGate.MayRun(task)
+            && !WriterClaims.Of(state, task).IsEmpty && !state.DataOf(task).ServersFailOver
             && DataMountsOf(state, task).Any(mount => MayBeShared(state, task, node, mount));
     }
-
-    /// <summary>The replicas of a stored service keep failing over, and Kubernetes workloads have their own rules.
-    /// </summary>
-    public static bool AppliesTo(ServiceSpec spec) => spec.HasSafeDefaults
-        && !spec.Labels.ContainsKey(WorkloadLabels.Origin) && !ServiceOptions.Exclusive.Of(spec);
 
     /// <param name="old">a task that <see cref="AwaitsNode"/></param>
     public static string Reason(StateSnapshot state, ServiceTask old) =>
@@ -41,10 +35,10 @@ public static class SharedDatabases
             .Where(claim => claim.Server != DatabaseKind.None
                 || (claim.CopiedFrom.Length == 0 && !IsBesideServer(state, task, claim)))
             .ToList();
-        if (state.DefaultsOf(task).Claims.All(claim => claim.Target.Length == 0)
-            && ReportedClaims.Of(state, task) is { Target: "", Server: not DatabaseKind.Redis } anywhere)
-            claims.Add(anywhere);
-        return claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim));
+        var mayBeAnywhere = state.DefaultsOf(task).Claims.All(claim => claim.Target.Length == 0)
+            && ReportedClaims.Of(state, task) is { Target: "", Server: not DatabaseKind.Redis };
+        return claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim))
+            .Concat(mayBeAnywhere ? state.DataOf(task).DataOf(spec.Template) : []);
     }
 
     /// <summary>An unknown command on the data directory of another service's server is a tool, such as a backup.
@@ -61,7 +55,7 @@ public static class SharedDatabases
     /// </summary>
     private static bool MayBeShared(StateSnapshot state, ServiceTask task, Node node, Mount mount)
     {
-        if (VolumeMounts.IsPerTask(mount) || !MountSources.MayContainData(mount.Source))
+        if (VolumeMounts.IsPerTask(mount))
             return false;
         if (MountPaths.HostPathOf(mount) is not { } path)
             return !VolumeDrivers.IsTmpfs(mount.Volume?.Driver)

@@ -20,22 +20,25 @@ internal sealed class UnreportedClaims(StateSnapshot state, ImmutableArray<Servi
             return true;
         // Services are compared instead of their tasks, which a concurrent decision may create.
         if (!_isSharedWithOtherService.TryGetValue(task.Revision, out var isShared))
-            _isSharedWithOtherService[task.Revision] = isShared = SourcesOf(spec)
+            _isSharedWithOtherService[task.Revision] = isShared = SourcesOf(state, task)
                 .SelectMany(ServicesBySource.Writers(state).Around)
-                .Any(other => other.Id != task.ServiceId && SourcesOf(other.Spec).Any(used => Uses(spec, used)));
+                .Any(other => other.Id != task.ServiceId
+                    && SourcesOf(other.Spec, state.DataOf(other)).Any(used => Uses(state, task, used)));
         return isShared;
     }
 
     /// <summary>Whether the task may yet report a claim.</summary>
     public static bool MayFollow(StateSnapshot state, ServiceTask task) =>
-        task.Status.State < TaskState.Ready && state.SpecOf(task) is var spec && SourcesOf(spec).Any()
+        task.Status.State < TaskState.Ready && state.SpecOf(task) is var spec && SourcesOf(state, task).Any()
         && !ServiceOptions.SingleWriter.IsSet(spec) && !spec.Labels.ContainsKey(OneOffLabels.Source);
 
     /// <param name="source">a host path, or a volume's name with its namespace prefix</param>
-    public static bool Uses(ServiceSpec spec, string source) =>
-        SourcesOf(spec).Any(own => MountSources.Overlap(own, source));
+    public static bool Uses(StateSnapshot state, ServiceTask task, string source) =>
+        SourcesOf(state, task).Any(own => MountSources.Overlap(own, source));
 
-    private static IEnumerable<string> SourcesOf(ServiceSpec spec) => !spec.Template.HasMounts() ? [] :
-        WritableMounts.Of(spec.Template).Select(mount => WriterGate.SourceOf(spec.Namespace, mount))
-            .Where(MountSources.IsData);
+    private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task) =>
+        state.SpecOf(task) is var spec && spec.Template.HasMounts() ? SourcesOf(spec, state.DataOf(task)) : [];
+
+    private static IEnumerable<string> SourcesOf(ServiceSpec spec, DataValues data) =>
+        data.DataOf(spec.Template).Select(mount => WriterGate.SourceOf(spec.Namespace, mount));
 }

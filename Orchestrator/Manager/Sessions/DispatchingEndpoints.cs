@@ -6,6 +6,7 @@ using Orchestrator.Control.Usage;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -114,14 +115,17 @@ public static class DispatchingEndpoints
         await dispatcher.StandaloneAddresses.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
     }
 
-    /// <summary>Tells a node which of its Docker engine's volumes and images are used by services.</summary>
+    /// <summary>Tells a node which of its volumes and images services use, and which containers a task must await.</summary>
     private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)
     {
         var request = await ClusterCall.ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
         var state = store.Current;
         var node = state.Node(ClusterCall.PeerOf(context).NodeId)
             ?? throw new RejectedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
-        await ClusterCall.WriteAsync(context, EngineUses.Of(state, node, request), ct);
+        var use = EngineUses.Of(state, node, request);
+        if (request.Writers is { } writers)
+            use = use with { SecondServers = [.. CreatedContainers.SecondServersAmong(writers)] };
+        await ClusterCall.WriteAsync(context, use, ct);
     }
 
     /// <summary>A node can remove only the records of its own volumes.</summary>

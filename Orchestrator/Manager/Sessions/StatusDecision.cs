@@ -1,6 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Sessions;
 
@@ -40,6 +41,8 @@ internal static class StatusDecision
     {
         if (reported.Error.Length > 0)
             reported = reported with { Error = QuotedCommands.Hide(reported.Error, state.SpecOf(task).Template) };
+        if (!reported.Facts.IsEmpty || task.Status.Claim is not null || !task.Status.Volumes.IsEmpty)
+            reported = CreatedContainers.Resolve(reported, task.Status, state.SpecOf(task).Template);
         var status = StatusSanitizer.Sanitize(reported);
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.

@@ -165,6 +165,17 @@ public sealed record RuntimeTask(
     /// <summary>No label replaces the claim that the container's configuration may give it.</summary>
     public bool HasDefaultClaims { get; init; }
 
+    /// <summary>Requests <see cref="EngineUse.SecondServers"/> from the leader.</summary>
+    public Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> QueryLeader { get; init; } =
+        (_, _) => Task.FromResult<EngineUse?>(null);
+
+    /// <summary>The targets of the mounts that have <see cref="MountContent.System"/>.</summary>
+    public ImmutableArray<string> SystemTargets { get; init; } = [];
+
+    /// <inheritdoc cref="DataValues.DataOf(ContainerSpec)"/>
+    internal IEnumerable<Mount> DataMounts =>
+        WritableMounts.Of(Container).Where(mount => !SystemTargets.Contains(mount.Target));
+
     /// <summary>If set, the runtime records the container's <see cref="NewMount"/>s.</summary>
     public StartGrace? StartGrace { get; init; }
 
@@ -287,8 +298,8 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>Empty until the container has started.</summary>
     public ImmutableArray<ImageVolume> Volumes { get; init; } = [];
 
-    /// <summary>The claim of the database that the container is configured to run; null in a listing.</summary>
-    public WriterClaim? Claim { get; init; }
+    /// <summary>Null without a writable mount, and in a listing.</summary>
+    public ContainerFacts? Facts { get; init; }
 
     /// <summary>Like <see cref="Hostname"/>, it may be missing in a listing.</summary>
     public ImmutableArray<NewMount> NewMounts { get; init; } = [];

@@ -63,7 +63,7 @@ internal readonly struct RunningStatus(
             Restarts = previous.Restarts,
             IsPrimary = task.IsPrimary,
             RefusedRequest = previous.RefusedRequest,
-            Claim = previous.Claim ?? running.Claim,
+            Facts = ReportedFacts.Of(task, observed),
             OutOfMemoryAt = KillTimes.Latest(previous.OutOfMemoryAt, [running, .. observed.PodContainers ?? []], now),
             Volumes = ReportedImageVolumes.Of(task, observed, found: []),
             Ports = running.Ports.IsEmpty ? previous.Ports : running.Ports,

@@ -40,6 +40,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <summary>Runs before a task's containers are removed, without counting towards the concurrency limit.</summary>
     public Func<TaskId, CancellationToken, Task> BeforeRemoval { get; init; } = (_, _) => Task.CompletedTask;
 
+    /// <inheritdoc cref="RuntimeTask.QueryLeader"/>
+    public Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> QueryLeader { get; init; } =
+        (_, _) => Task.FromResult<EngineUse?>(null);
+
     /// <summary>Returns the container after an inspection, a preparation, a start, a port check or a port scan. A
     /// drain returns it only if it has connections to wait for. Other calls return null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
@@ -143,7 +147,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 var id = await PrepareAsync(task, text => notice = text, found => created = found, ct);
                 if (created is null && WritableMounts.Exist(task.Assignment.Template)) // it may be a database
                     created = await agent.Runtime.InspectAsync(id, ct);
-                return new(id, task.TaskId, ContainerState.Created) { Notice = notice, Claim = created?.Claim };
+                return new(id, task.TaskId, ContainerState.Created) { Notice = notice, Facts = created?.Facts };
             case Step.Start start:
                 uploads = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
@@ -194,13 +198,13 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         var task = record.Assignment;
         var builder = new RuntimeTaskBuilder(agent, node, Scratch);
-        var main = builder.Build(task, podContainer: null);
+        var main = builder.Build(task, podContainer: null) with { QueryLeader = QueryLeader };
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var others = task.Template.PodContainers()
             .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => builder.Build(task.ViewOf(item), item))))
             .ToArray();
         foreach (var container in others.Select(other => other.Spec).Prepend(main))
-            await _disks.RequireMountedAsync(container.Container, ct);
+            await _disks.RequireMountedAsync(container.DataMounts, ct);
         main = await AttachNetworksAsync(main with { Notify = notify, Inspected = inspected }, task, ct);
         if (task.StableHostname.Length > 0)
             main = await WithStableHostnameAsync(task, main, others, ct);
@@ -215,7 +219,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<RuntimeTask> WithStableHostnameAsync(
         Assignment task, RuntimeTask main, (string Name, RuntimeTask Spec)[] others, CancellationToken ct)
     {
-        var keepsData = task.Template.AllContainers().SelectMany(KeptData.MountsOf).Any()
+        var keepsData = task.Data.DataOf(task.Template).Any()
             || main.Shared.Any(source => source.Dependency is { Volumes: true, ReadOnly: false });
         if (!keepsData && task.KeepsImageVolumes)
         {
@@ -243,7 +247,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             var inPod = spec with
             {
                 Name = $"{main.Name}.{name}", Pod = role with { NameInPod = name }, ResolverFile = main.ResolverFile,
-                Notify = text => notify($"container {name}: {text}"),
+                Notify = text => notify($"container {name}: {text}"), QueryLeader = QueryLeader,
             };
             await WithNamedErrorsAsync(name, () => agent.Runtime.PrepareAsync(inPod, ct));
         }

@@ -48,6 +48,12 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 RequiredVolumes = task.RequiredVolumes,
                 StartGrace = task.StartGrace,
                 Claims = [.. ClaimsOf(task, podContainer, container, context)],
+                SystemTargets =
+                [
+                    .. task.Template.Container.Mounts
+                        .Where(mount => task.Data.Find(mount) is { Content: MountContent.System })
+                        .Select(mount => TemplateExpander.Expand(mount.Target, context)),
+                ],
                 HasDefaultClaims = !task.ServiceLabels.ContainsKey(ServiceOptions.SingleWriter.Label)
                     && !task.ServiceLabels.ContainsKey(OneOffLabels.Source),
             };

@@ -36,7 +36,8 @@ public static class TaskProgress
     {
         Invariant.Require(report.Status.State >= prior.Task.Status.State, "an observed state never goes back");
         var volumes = ReportedImageVolumes.Of(prior.Task, prior.Observed, report.Status.Volumes);
-        var task = prior.Task.WithStatus(volumes.IsEmpty ? report.Status : report.Status with { Volumes = volumes });
+        var task = prior.Task.WithStatus(
+            report.Status with { Volumes = volumes, Facts = ReportedFacts.Of(prior.Task, prior.Observed) });
         if (report.RestartAt is not null) // ShortRuns counts the quick exits that lengthen the restart backoff
             task = task with { RestartAt = report.RestartAt, ShortRuns = report.ShortRuns ?? task.ShortRuns };
         if (report.LongRequests is not null) // the task's stop waits for long-running requests

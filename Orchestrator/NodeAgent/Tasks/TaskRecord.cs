@@ -154,7 +154,8 @@ public sealed record TaskRecord
             // An error always gets structured details, because the managers would otherwise derive them from its text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
-            Claim = next.Claim ?? Status.Claim,
+            Claim = Status.Claim, // an older version may have saved one that it has not reported yet
+            Facts = next.Facts.IsEmpty ? Status.Facts : next.Facts,
             RefusedRequest = Status.RefusedRequest,
             Volumes = next.Volumes.IsEmpty ? Status.Volumes : next.Volumes,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
@@ -232,7 +233,9 @@ public sealed record TaskRecord
     public bool NeedsReport(TaskStatus known, bool isCompleteSet)
     {
         var wasClusterRestored = known.State == TaskState.Assigned && Status.State > TaskState.Assigned;
-        return !AddsNothingTo(known) && (isCompleteSet || wasClusterRestored);
+        // An older leader ignores facts. A report that changes nothing is not stored, and causes no new assignment.
+        var mayLackClaim = !Status.Facts.IsEmpty && known.Claim is null && !known.State.IsTerminal();
+        return (mayLackClaim || !AddsNothingTo(known)) && (isCompleteSet || wasClusterRestored);
     }
 
     /// <summary>Whether the other status has a later state, or the same state and details.</summary>
@@ -245,11 +248,12 @@ public sealed record TaskRecord
             && Status.Suspension == known.Suspension
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary
-            && Status.Claim == known.Claim
             && (Status.OutOfMemoryAt is null || Status.OutOfMemoryAt <= known.OutOfMemoryAt)
             && (Status.RefusedRequest.Length == 0 || Status.RefusedRequest == known.RefusedRequest)
-            && Status.Volumes.SequenceEqual(known.Volumes)
+            && Status.Volumes.Select(AsObserved).SequenceEqual(known.Volumes.Select(AsObserved))
             && Status.Detected == known.Detected // the automatically detected ports
             && Status.Container == known.Container
             && Status.Containers.SequenceEqual(known.Containers));
+
+    private static ImageVolume AsObserved(ImageVolume volume) => volume with { IsOfDatabase = false };
 }

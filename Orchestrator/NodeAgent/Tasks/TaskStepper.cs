@@ -88,11 +88,7 @@ public static class TaskStepper
     private static Step Prepare(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.None => new Step.Prepare(),
-        InspectResult.Present present =>
-            new Step.Report(Report(task, TaskState.Ready, "prepared", now).Status with
-            {
-                Claim = present.Container.Claim,
-            }),
+        InspectResult.Present => Report(task, TaskState.Ready, "prepared", now),
         _ => Inspect(task),
     };
 

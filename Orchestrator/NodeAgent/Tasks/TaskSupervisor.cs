@@ -39,6 +39,7 @@ internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present o
             return new Step.Wait(null); // a running task returns to Starting only through an in-place restart
         var status = builder.Build();
         var isUnchanged = status.State == task.Status.State && status.OutOfMemoryAt == task.Status.OutOfMemoryAt
+            && status.Facts.Length == task.Status.Facts.Length
             && task.AddsNothingTo(status); // the other details, such as the message, are equal too
         return isUnchanged ? NextPoll(portCheck) : new Step.Report(status);
     }

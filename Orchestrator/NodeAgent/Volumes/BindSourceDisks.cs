@@ -1,5 +1,4 @@
 using System.Text;
-using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Volumes;
@@ -12,10 +11,9 @@ internal sealed class BindSourceDisks(string directory, Func<IEnumerable<string>
     public static IEnumerable<string> HostMountPoints() => DriveInfo.GetDrives().Select(drive => drive.Name);
 
     /// <exception cref="RuntimeException">Pending: a source is empty, and its disk is not mounted</exception>
-    public async Task RequireMountedAsync(ContainerSpec container, CancellationToken ct)
+    public async Task RequireMountedAsync(IEnumerable<Mount> dataMounts, CancellationToken ct)
     {
-        var sources = container.Mounts.Where(mount => !mount.ReadOnly).Select(MountPaths.HostPathOf).OfType<string>()
-            .Where(MountSources.IsData).ToList();
+        var sources = dataMounts.Select(MountPaths.HostPathOf).OfType<string>().ToList();
         if (sources.Count > 0) // on another thread, because a network file system may hang
             await Task.Run(() => sources.ForEach(RequireMounted), ct).WaitAsync(ct);
     }

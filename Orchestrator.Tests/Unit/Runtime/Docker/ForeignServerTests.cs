@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Core.Guesses;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Admission;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.Tests.Support.Runtime.Docker;
@@ -41,9 +42,21 @@ internal sealed class ForeignServerTests
         Assert.That(await WaitsAsync(task, new("/in", "", "tar c /in"), "container old can write"), Is.EqualTo(waits));
     }
 
+    [TestCase("/backup.sh", false), TestCase("tar c /var/lib/postgresql/data", false), TestCase("-c fsync=on", true)]
+    public async Task Only_a_server_delays_a_database(string command, bool waits) =>
+        Assert.That(await WaitsAsync(TaskWith("data", Target, null), new(Target, Target, command)), Is.EqualTo(waits));
+
     [Test]
-    public async Task A_task_without_a_claim_does_not_wait() =>
-        Assert.That(await WaitsAsync(TaskWith("data", Target, null) with { Claims = [] }, new(Target, Target)), Is.False);
+    public async Task An_application_shares_its_volume_with_its_twin() => Assert.That(
+        await WaitsAsync(Application("/var/www/html"), new("/var/www/html", "", "apache2-foreground")), Is.False);
+
+    [TestCase(false), TestCase(true)]
+    public async Task Without_the_verdict_of_a_leader_a_writer_delays_the_task(bool isLeaderOlder)
+    {
+        var task = Application("/files") with { QueryLeader = (_, _) => Task.FromResult(isLeaderOlder ? new EngineUse() : null) };
+        Assert.That(await WaitsAsync(task, new("/files", "", "serve"), "no up-to-date leader"), Is.True);
+        Assert.That(await WaitsAsync(task with { SystemTargets = ["/files"] }, new("/files", "", "serve")), Is.False);
+    }
 
     [TestCase("postgres", true), TestCase("/backup.sh", false)]
     public async Task A_database_of_any_name_waits_without_a_container(string cmd, bool waits)
@@ -81,6 +94,18 @@ internal sealed class ForeignServerTests
             """;
     }
 
+    private static Task<EngineUse?> Leader(EngineUseRequest request, CancellationToken _)
+    {
+        var received = RecordSerializer.Deserialize<EngineUseRequest>(RecordSerializer.Serialize(request));
+        return Task.FromResult<EngineUse?>(new() { SecondServers = [.. CreatedContainers.SecondServersAmong(received.Writers!)] });
+    }
+
+    private static RuntimeTask Application(string target)
+    {
+        var task = TaskWith("data", target, null);
+        return task with { Claims = [], Container = task.Container with { Image = "wordpress" } };
+    }
+
     private static RuntimeTask TaskWith(string source, string target, string? pgData)
     {
         var container = new ContainerSpec
@@ -88,26 +113,32 @@ internal sealed class ForeignServerTests
             Image = "postgres:17", Env = pgData is null ? [] : [$"PGDATA={pgData}"], Mounts = [new() { Type = MountType.Volume, Source = source, Target = target }],
         };
         var defaults = ImageDefaults.Of(new() { Name = "db", Template = new() { Container = container } });
-        return RuntimeTasks.Task("one", container) with { Claims = defaults.Claims };
+        return RuntimeTasks.Task("one", container) with { Claims = defaults.Claims, QueryLeader = Leader };
     }
 
     private static async Task<bool> WaitsAsync(RuntimeTask task, Server server, string reason = "container old is a database server")
     {
         var ownVolume = server.OwnVolume ? $$""", {"Name": "own", "Source": "/volumes/own", "Destination": "{{Target}}", "RW": true}""" : "";
+        var mounts = $$"""[{"Name": "data", "Source": "/volumes/data", "Destination": "{{server.Target}}", "RW": true}{{ownVolume}}]""";
         await using var engine = await FakeEngine.StartAsync(http =>
         {
             if (http.Request.Path.Value!.EndsWith("/old/json", StringComparison.Ordinal))
-                return http.Json($$"""{"Id": "old", "Config": {"Env": ["PGDATA={{server.PgData}}"]} }""");
+                return http.Json($$"""
+                    {"Id": "old", "Mounts": {{mounts}}, "Config": {"Env": ["PGDATA={{server.PgData}}"],
+                     "Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["{{server.Command.Replace(" ", "\", \"", StringComparison.Ordinal)}}"]} }
+                    """);
             var filter = JsonNode.Parse(http.Request.Query["filters"].ToString())!["volume"]!.AsObject();
             return http.Json(!filter.ContainsKey("data") && !filter.ContainsKey(server.Target) ? "[]" : $$"""
-                [{"Id": "old", "Names": ["/old"], "State": "running", "Command": "docker-entrypoint.sh {{server.Command}}", "Labels": {},
-                  "Mounts": [{"Name": "data", "Source": "/volumes/data", "Destination": "{{server.Target}}", "RW": true}{{ownVolume}}]}]
+                [{"Id": "old", "Names": ["/old"], "State": "running", "Labels": {}, "Mounts": {{mounts}}}]
                 """);
         });
         using var client = engine.Client();
         try
         {
-            await new ForeignServers(client, task.ClusterId).RequireNoneAsync(task, CancellationToken.None);
+            var (servers, own) = (new ForeignServers(client, task.ClusterId), task.Container);
+            await servers.RequireNoWriterAsync(task, CancellationToken.None);
+            await servers.RequireNoServerAsync(
+                task, new() { Image = own.Image, Variables = own.Env, WritableTargets = [own.Mounts[0].Target] }, CancellationToken.None);
             return false;
         }
         catch (RuntimeException e) when (e.Message.Contains(reason, StringComparison.Ordinal))

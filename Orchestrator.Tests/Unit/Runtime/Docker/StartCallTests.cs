@@ -41,10 +41,10 @@ internal sealed class StartCallTests
     public async Task A_container_that_the_runtime_has_inspected_is_not_inspected_again([Values] bool isInspected)
     {
         await using var rig = await new WorkerRig().StartAsync();
-        (rig.Runtime.InspectsCreated, rig.Runtime.Claim) = (isInspected, new() { Target = "/data" });
+        (rig.Runtime.InspectsCreated, rig.Runtime.Facts) = (isInspected, new() { Image = "db" });
         // A complete set would start a resync, whose listing may cause an inspection.
         rig.Worker.Apply(new AssignmentSet { Put = [Assignments.Writer() with { Desired = TaskState.Ready }] });
         await rig.UntilAsync(1, TaskState.Ready);
-        Assert.That((rig.Runtime.CountOf("inspect"), rig.StatusOf(1)!.Claim?.Target), Is.EqualTo((isInspected ? 0 : 1, "/data")));
+        Assert.That((rig.Runtime.CountOf("inspect"), rig.StatusOf(1)!.Facts.Single().Image), Is.EqualTo((isInspected ? 0 : 1, "db")));
     }
 }

@@ -44,5 +44,9 @@ internal sealed class Container(Assignment assignment)
     {
         ExitCode = ExitCode, Health = Health, StartedAt = StartedAt, Pid = Runs ? 1 : 0, Interruption = Interruption,
         Volumes = ImageMount?.Observe(this) ?? [],
+        Facts = ImageMount is null ? null : new()
+        {
+            Command = [PlainSpecs.IsDatabase(assignment.ServiceName) ? "mysqld" : "app"], WritableTargets = [PlainSpecs.ImagePath],
+        },
     };
 }

@@ -17,7 +17,7 @@ public static class IsolatedTemplates
     /// <param name="dataPaths">where that task mounts the volume whose dump is tested</param>
     public static Assignment Of(Assignment source, IEnumerable<string> dataPaths, TaskId id, Node node)
     {
-        var template = Of(source.Template, dataPaths);
+        var template = Of(source.Template, source.Data, dataPaths);
         var hostname = source.StableHostname.Length > 0 ? source.StableHostname : template.Container.Hostname;
         return new Assignment
         {
@@ -27,17 +27,18 @@ public static class IsolatedTemplates
             ServiceLabels = source.ServiceLabels.RemoveRange(source.ServiceLabels.Keys.Where(
                 key => key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal) && !KeptOptions.Contains(key))),
             Template = template with { Container = template.Container with { Hostname = hostname } },
-            NodeNetwork = NodeNetworks.None, Claims = [],
+            NodeNetwork = NodeNetworks.None, Claims = [], SentData = source.Data,
             Pull = source.Pull == PullPolicy.Never ? PullPolicy.Never : PullPolicy.Missing, // the tag must not move
         };
     }
 
-    internal static TaskTemplate Of(TaskTemplate source, params IEnumerable<string> dataPaths)
+    internal static TaskTemplate Of(TaskTemplate source, DataValues data, params IEnumerable<string> dataPaths)
     {
         var container = source.Container;
         // Without its volume, an upload is mounted read-only. The data directory must be empty and writable instead.
         var secrets = container.Secrets.RemoveAll(file => file.IsUpload() && dataPaths.Contains(file.UploadTarget()));
         var uploadPaths = secrets.Where(Uploads.IsUpload).Select(Uploads.UploadTarget).ToHashSet();
+        var mounts = container.Mounts.Where(mount => !uploadPaths.Contains(mount.Target));
         return new TaskTemplate
         {
             Resources = new() { Limits = source.Resources?.Limits },
@@ -45,7 +46,7 @@ public static class IsolatedTemplates
             Container = container with
             {
                 Labels = StringMap.Empty, Health = new() { Test = ["NONE"] }, Dns = null, Secrets = secrets,
-                Mounts = [.. container.Mounts.Where(mount => !uploadPaths.Contains(mount.Target)).Select(Isolated)],
+                Mounts = [.. mounts.Select(mount => Isolated(mount, data))],
             },
         };
     }
@@ -59,11 +60,10 @@ public static class IsolatedTemplates
     internal static bool ReadsHostFiles(TaskTemplate isolated) =>
         isolated.Container.Mounts.Any(mount => mount.Source.Length > 0);
 
-    private static Mount Isolated(Mount mount) => mount switch
+    private static Mount Isolated(Mount mount, DataValues data) => mount switch
     {
         { Type: MountType.Tmpfs } => mount,
-        { Type: MountType.Bind } =>
-            mount with { ReadOnly = mount.ReadOnly || TemporaryServices.LooksLikeConfiguration(mount) },
+        { Type: MountType.Bind } => mount with { ReadOnly = mount.ReadOnly || data.IsConfiguration(mount) },
         { ReadOnly: true, Source.Length: > 0 } when VolumeDrivers.IsLocal(mount.Volume?.Driver) && !mount.IsScratch()
             && !Volumes.VolumeMounts.IsPerTask(mount) => mount,
         { Target: SharedMemory } => new() { Type = MountType.Tmpfs, Target = mount.Target },

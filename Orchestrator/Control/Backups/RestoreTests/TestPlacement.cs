@@ -49,7 +49,8 @@ public sealed class TestPlacement(StateSnapshot state, TestedDump dump)
             return $"the disk of node {name} is full";
         if (!node.IsSchedulable || node.Description.Runtime == NodeDescription.ProcessRuntime)
             return $"node {name} accepts no new containers";
-        if (node.Id != dump.Source.NodeId && IsolatedTemplates.ReadsHostFiles(IsolatedTemplates.Of(Template)))
+        if (node.Id != dump.Source.NodeId
+            && IsolatedTemplates.ReadsHostFiles(IsolatedTemplates.Of(Template, state.DataOf(dump.Source))))
             return $"node {name} lacks the files that the task mounts";
         return UnreservedMemoryOf(node) < MinMemoryBytes
             ? $"node {name} has less than {Amounts.OfBytes(MinMemoryBytes)} of unreserved memory"

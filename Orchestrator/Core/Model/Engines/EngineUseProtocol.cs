@@ -23,6 +23,9 @@ public sealed record EngineUseRequest
     /// <summary>The request is a prune that keeps named volumes.</summary>
     [Key(5)] public bool KeepsNamedVolumes { get; init; }
 
+    /// <summary>Requests <see cref="EngineUse.SecondServers"/>.</summary>
+    [Key(6)] public SharedWriters? Writers { get; init; }
+
     public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;
 }
 
@@ -41,6 +44,30 @@ public sealed record EngineUse
 
     /// <summary>By engine name: the ID of the cluster's record that ends if a user deletes the volume.</summary>
     [Key(4)] public ImmutableSortedDictionary<string, string> VolumeRecords { get; init; } = StringMap.Empty;
+
+    /// <summary>The names of the foreign containers that are database servers on the task's files. Null if no leader
+    /// has checked them.</summary>
+    [Key(5)] public ImmutableArray<string>? SecondServers { get; init; }
+}
+
+/// <summary>A task's created container, and the foreign containers on its node that can write to its data.</summary>
+[MessagePackObject]
+public sealed record SharedWriters
+{
+    [Key(0)] public required WritingContainer Task { get; init; }
+
+    [Key(1)] public ImmutableArray<WriterClaim> Claims { get; init; } = [];
+
+    [Key(2)] public ImmutableArray<WritingContainer> Foreign { get; init; } = [];
+}
+
+[MessagePackObject]
+public sealed record WritingContainer
+{
+    [Key(0)] public required ContainerFacts Facts { get; init; }
+
+    /// <summary>The writable ones, without anonymous volumes.</summary>
+    [Key(1)] public ImmutableArray<Mount> Mounts { get; init; } = [];
 }
 
 /// <summary>Tells the leader that a user has deleted volumes through a worker's Docker API.</summary>

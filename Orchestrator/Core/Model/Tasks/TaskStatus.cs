@@ -104,8 +104,8 @@ public sealed record TaskStatus
         init => _rare = value == OutOfMemoryAt ? _rare : _rare with { OutOfMemoryAt = value };
     }
 
-    /// <summary>The default claim that the node has found in the main container's configuration, from Ready on. Null
-    /// if the container is no database, and from outdated nodes.</summary>
+    /// <summary>The default claim that the leader has derived from the main container's <see cref="Facts"/>, from
+    /// Ready on, or that an older node has reported. Null if the container is no database.</summary>
     [Key(19)] public WriterClaim? Claim
     {
         get => _rare.Claim;
@@ -128,6 +128,13 @@ public sealed record TaskStatus
     {
         get => _rare.RefusedRequest;
         init => _rare = value == RefusedRequest ? _rare : _rare with { RefusedRequest = value };
+    }
+
+    /// <summary>Of the main container and the sidecars. Empty in a stored status.</summary>
+    [Key(24)] public ImmutableArray<ContainerFacts> Facts
+    {
+        get => _rare.Facts;
+        init => _rare = IsSame(value, Facts) ? _rare : _rare with { Facts = value };
     }
 
     /// <summary>The structured error. Without <see cref="StoredDetails"/>, it is parsed from the text.</summary>
@@ -161,10 +168,11 @@ public sealed record TaskStatus
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
-        ImmutableArray<ImageVolume> Volumes, TaskError? Details = null, MinReadyKind MinReady = MinReadyKind.None,
-        DateTimeOffset? OutOfMemoryAt = null, WriterClaim? Claim = null, string RefusedRequest = "")
+        ImmutableArray<ImageVolume> Volumes, ImmutableArray<ContainerFacts> Facts, TaskError? Details = null,
+        MinReadyKind MinReady = MinReadyKind.None, DateTimeOffset? OutOfMemoryAt = null, WriterClaim? Claim = null,
+        string RefusedRequest = "")
     {
-        public static readonly RareFields None = new("", [], "", null, [], null, 0, []);
+        public static readonly RareFields None = new("", [], "", null, [], null, 0, [], []);
     }
 }
 

@@ -49,6 +49,11 @@ public sealed record DataValues
             item => item.Source.Length == 0 && item.Container == container && item.Target == target);
     }
 
+    /// <summary>A host path that a container usually only reads, although Compose files often omit <c>:ro</c>.
+    /// </summary>
+    public bool IsConfiguration(Mount mount) =>
+        mount.Type == MountType.Bind && Find(mount)?.Content is MountContent.Configuration or MountContent.SingleFile;
+
     /// <summary>The writable mounts of a container, without sockets, devices and system directories.</summary>
     public IEnumerable<Mount> DataOf(ContainerSpec container) =>
         WritableMounts.Of(container).Where(mount => Find(mount) is not { Content: MountContent.System });

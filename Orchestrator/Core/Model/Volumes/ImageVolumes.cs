@@ -48,7 +48,7 @@ public sealed record ImageVolume
     /// <summary>The task has changed the files that Docker copied from the image.</summary>
     [Key(3)] public bool IsWritten { get; init; }
 
-    /// <summary>The container runs PostgreSQL, MySQL or MongoDB.</summary>
+    /// <summary>The container runs PostgreSQL, MySQL or MongoDB. The leader sets this.</summary>
     [Key(4)] public bool IsOfDatabase { get; init; }
 
     /// <summary>At the first write, the volume still had a file that Docker copied from the image.</summary>

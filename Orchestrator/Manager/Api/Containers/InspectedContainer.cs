@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;

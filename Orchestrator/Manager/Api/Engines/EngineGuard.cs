@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Safety;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Volumes;

@@ -1,5 +1,5 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Api.Services;
 

@@ -1,7 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services;

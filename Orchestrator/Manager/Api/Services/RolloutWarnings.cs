@@ -1,5 +1,5 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Api.Services;
 

@@ -1,7 +1,7 @@
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
@@ -14,15 +14,16 @@ internal static class MultiWriterWarnings
     {
         if (spec.Mode.IsJob || WritableMounts.Of(spec.Template).FirstOrDefault(IsSharedData) is not { } mount)
             yield break;
-        var claims = SingleWriter.ClaimsOf(spec, DefaultsAdmission.Expected(state, spec));
+        var defaults = DefaultsAdmission.Expected(state, spec);
+        var claims = SingleWriter.ClaimsOf(spec, defaults);
         var isDeclared = ServiceOptions.SingleWriter.IsSet(spec);
         mount = claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim)).FirstOrDefault(IsSharedData)
             ?? mount;
         var prefix = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
         var writer = isDeclared ? "task" : "database server";
-        var isNew = state.ServiceNamed(spec.Name)?.Spec.HasSafeDefaults ?? true;
-        var awaitsNode = SharedDatabases.AppliesTo(spec with { HasSafeDefaults = isNew })
+        var values = defaults.Data ?? (state.ServiceNamed(spec.Name) is { } old ? state.DataOf(old) : new());
+        var awaitsNode = !values.ServersFailOver && !ServiceOptions.Exclusive.Of(spec)
             && DatabaseServers.KindOf(spec.Template.Container) is not (DatabaseKind.None or DatabaseKind.Redis);
         if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec) && !awaitsNode)
             yield return $"{prefix}if its node is cut off, a second {writer} starts on the shared {data} while "

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;
 
@@ -31,15 +30,10 @@ internal static class AnonymousVolumes
             if (StatedMounts(container).Any(stated => MountSources.Normalize(stated.Target ?? "") == path)
                 || ImageVolumes.IsTemporary(path) || IsInherited(container, mount))
                 continue;
-            var isOfDatabase = RunsDatabase(container);
-            // A user who has mounted a directory inside has chosen what to keep. The rest is usually the image's code.
-            if (!isOfDatabase
-                && container.Mounts!.Any(inner => IsInside(inner.Destination, path) && IsData(container, inner)))
-                continue;
             var targets = container.Mounts!.Select(inner => inner.Destination)
                 .Concat(container.HostConfig?.Tmpfs?.Keys ?? []);
             yield return new(
-                new() { Path = path, EngineName = mount.Name!, Container = nameInPod, IsOfDatabase = isOfDatabase },
+                new() { Path = path, EngineName = mount.Name!, Container = nameInPod },
                 mount.Source ?? "",
                 [
                     .. targets.Where(target => IsInside(target, path))
@@ -54,23 +48,8 @@ internal static class AnonymousVolumes
     private static bool IsInside(string? target, string parent) =>
         MountSources.Normalize(target ?? "").StartsWith($"{parent}/", StringComparison.Ordinal);
 
-    /// <summary>A single file, also one from a volume, is usually configuration.</summary>
-    private static bool IsData(Engine.ContainerInspectResponse container, Engine.MountPoint mount)
-    {
-        var subpath = StatedMounts(container).FirstOrDefault(stated => stated.Target == mount.Destination)
-            ?.VolumeOptions?.Subpath;
-        return mount is { RW: true, Type: "volume" or "bind" } && !IsAnonymous(mount)
-            && !File.Exists(Path.Join(mount.Source, subpath));
-    }
-
     /// <summary>A volume from <c>--volumes-from</c> is older than the container.</summary>
     private static bool IsInherited(Engine.ContainerInspectResponse container, Engine.MountPoint mount) =>
         container.HostConfig?.VolumesFrom is [_, ..]
         && !(VolumeWriteCheck.CreationTimeOf(mount.Source ?? "") > container.Created - ClockLag);
-
-    private static bool RunsDatabase(Engine.ContainerInspectResponse container) =>
-        container.Config is { } config && DatabaseServers.KindOf(
-            config.Image ?? "", config.Entrypoint ?? [], config.Cmd ?? [], config.Env ?? [],
-            container.Mounts!.Where(mount => mount.RW).Select(mount => mount.Destination ?? ""))
-            is not (DatabaseKind.None or DatabaseKind.Redis);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Runtime.CompilerServices;
 using Docker.DotNet;
@@ -43,6 +44,10 @@ public sealed class DockerRuntime(
     private readonly EngineVolumes _volumes = new(client, cluster);
     private readonly ImageVolumeTracker _imageVolumes = new(time);
     private readonly EngineDescriber _describer = new(client, cluster, time, images);
+
+    /// <summary>Of created containers. Each is examined once, so that a share that hangs later blocks no inspection.
+    /// </summary>
+    private readonly ConcurrentDictionary<string, Task<ImmutableArray<string>>> _sharedPaths = [];
     private long _hostMemory;
 
     public string Kind => KindName;
@@ -58,7 +63,7 @@ public sealed class DockerRuntime(
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
         Invariant.Require(task.ClusterId == cluster, "a runtime makes containers of its own cluster only");
-        await new ForeignServers(client, cluster).RequireNoneAsync(task, ct);
+        await new ForeignServers(client, cluster).RequireNoWriterAsync(task, ct);
         try
         {
             var id = await (task.Pod is { } roleInPod
@@ -147,6 +152,7 @@ public sealed class DockerRuntime(
             await _volumes.RemoveIfUnusedAsync(volume.Name!, ct);
         _imageVolumes.Forget(containerId);
         _tmpfs.Forget(containerId);
+        _sharedPaths.TryRemove(containerId, out _);
         _ownedContainers.Remove(containerId);
         _creator.Subpaths.Release(containerId);
         await _creator.Networks.RetryPruneAsync(ct);
@@ -173,6 +179,11 @@ public sealed class DockerRuntime(
         if (await FindAsync(containerId, ct) is not { } found || ObservationReader.Read(found, cluster) is not { } read)
             return null;
         var container = _events.Kills.AddTo(read) with { Volumes = _imageVolumes.Inspect(found, read) };
+        if (container is { State: ContainerState.Created, Facts: { } facts })
+        {
+            var shared = _sharedPaths.GetOrAdd(containerId, _ => FactsReader.FindSharedPathsAsync(found, facts, time));
+            return container with { Facts = facts with { SharedPaths = await shared.WaitAsync(ct) } };
+        }
         if (container.Health != ContainerHealth.Unhealthy)
             return container;
         try
@@ -350,20 +361,19 @@ public sealed class DockerRuntime(
         return details;
     }
 
-    /// <summary>For a database that only its created container reveals. While the task waits, that container is
-    /// removed, because the task would otherwise count as prepared.</summary>
+    /// <summary>Only the created container shows what the task runs. While the task waits, that container is removed,
+    /// because the task would otherwise count as prepared.</summary>
     private async Task RequireNoForeignServerAsync(RuntimeTask task, string containerId, CancellationToken ct)
     {
         if (!task.HasDefaultClaims || !WritableMounts.Of(task.Container).Any()
-            || task.Claims.Any(known => known.Server != DatabaseKind.None)
             || await InspectAsync(containerId, ct) is not { } created)
             return;
         task.Inspected(created);
-        if (created.Claim is not { Scope: ClaimScope.All } claim)
+        if (created.Facts is not { } facts)
             return;
         try
         {
-            await new ForeignServers(client, cluster).RequireNoneAsync(task with { Claims = [claim] }, ct);
+            await new ForeignServers(client, cluster).RequireNoServerAsync(task, facts, ct);
         }
         catch (RuntimeException)
         {

@@ -11,7 +11,7 @@ internal static class NewMountLabel
     public static async Task AddAsync(EngineClient client, ImageConfigs images, RuntimeTask task,
         Engine.CreateContainerParameters body, CancellationToken ct)
     {
-        var mounts = KeptData.MountsOf(task.Container).ToList();
+        var mounts = task.DataMounts.ToList();
         if (task.StartGrace is null || (mounts.Count > 0 && !await MayHaveHealthCheckAsync(images, task.Container, ct)))
             mounts.Clear();
         var targets = new List<string>();

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Primitives.Linux;
 using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
@@ -39,7 +37,7 @@ internal static class ObservationReader
                     .Where(port => ProtocolName.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
                     .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
-            Claim = containerState == ContainerState.Created ? ClaimBeforeStart(details) : ClaimOf(details),
+            Facts = FactsReader.Read(details, ContainerLabels.NameInPodOf(details.Config?.Labels, task)),
             NewMounts = NewMountLabel.Read(details),
             Runtime = details.HostConfig?.Runtime ?? "",
             Hostname = details.Config?.Hostname ?? "",
@@ -47,34 +45,6 @@ internal static class ObservationReader
             LogFiles = JsonLogFiles.Of(details),
         };
     }
-
-    /// <summary>Only then is the file system examined, because a share that hangs must not block later inspections.
-    /// </summary>
-    private static WriterClaim? ClaimBeforeStart(Engine.ContainerInspectResponse details)
-    {
-        if (ClaimOf(details) is not { } claim)
-            return null;
-        var isShared = (details.Mounts ?? []).Any(mount =>
-            mount is { Type: "bind", Source: { } path, Destination: { } target }
-            && (claim.Target.Length == 0 ? DatabaseServers.IsUsualDataTarget(target) : target == claim.Target)
-            && FileSystems.IsShared(path + claim.Path));
-        return claim with { IsOnSharedFileSystem = isShared };
-    }
-
-    /// <summary>An inspection has the effective configuration, which includes that of the image.</summary>
-    public static WriterClaim? ClaimOf(Engine.ContainerInspectResponse details) =>
-        details is not { Config: { } config, Mounts.Count: > 0 } ? null : DatabaseServers.ClaimOf(new()
-        {
-            Image = config.Image ?? "",
-            Command = [.. config.Entrypoint ?? []],
-            Args = [.. config.Cmd ?? []],
-            Env = [.. config.Env ?? []],
-            Mounts =
-            [
-                .. details.Mounts.Where(mount => mount is { RW: true, Destination: not null })
-                    .Select(mount => new Mount { Source = mount.Destination, Target = mount.Destination }),
-            ],
-        });
 
     /// <summary>Reads a running container from a list entry, which has no PID or timestamps.</summary>
     public static ContainerObservation? Read(Engine.ContainerListResponse summary, ClusterId cluster)

@@ -31,7 +31,6 @@ internal sealed class ImageMount(DiskVolume volume, bool isOwn, FirstWrite first
         {
             Path = PlainSpecs.ImagePath, EngineName = volume.Entry.Name,
             IsWritten = volume.Content.LastWrite > 0 && (IsPolled || container.State != ContainerState.Running),
-            IsOfDatabase = PlainSpecs.IsDatabase(container.Assignment.ServiceName),
         },
     ];
 }

@@ -1,4 +1,4 @@
-using Orchestrator.Core.Guesses;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 

@@ -1,13 +1,11 @@
-namespace Orchestrator.Core.Model;
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>Tells the command that starts a database server from those that run its tools. Pure.</summary>
-public static class ServerCommands
+internal static class ServerCommands
 {
-    public static bool StartsServer(ContainerSpec container) => StartsServer([.. container.Command, .. container.Args]);
-
-    /// <param name="command">empty for the image's own</param>
-    public static bool StartsServer(IReadOnlyList<string> command)
+    public static bool StartsServer(ContainerSpec container)
     {
+        string[] command = [.. container.Command, .. container.Args]; // empty for the image's own
         var printsAndExits = command is [.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _];
         if (printsAndExits)
             return false;

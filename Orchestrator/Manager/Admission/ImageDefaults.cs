@@ -1,9 +1,8 @@
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Core.Guesses;
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>Guesses a service's defaults from its image's name and its command. Only admission does so: controllers and
 /// agents read the stored result. Pure.</summary>
@@ -53,7 +52,7 @@ public static class ImageDefaults
     {
         var template = spec.Template;
         var mayWrite = WritableMounts.Exist(template) || ServiceOptions.VolumesFrom.IsSet(spec);
-        if (kind != DatabaseKind.None && mayWrite && !DumpCommands.OnlyDumps(template.Container))
+        if (kind != DatabaseKind.None && mayWrite && MayRunServer(template.Container, kind))
             yield return new() { Scope = ClaimScope.Replica };
         // Any other command may be a tool that runs beside the server of another service, such as a loop of dumps.
         if (DataClaimOf(template.Container) is { } data && !spec.Mode.IsJob)
@@ -65,10 +64,17 @@ public static class ImageDefaults
                 yield return ofPod with { Container = item.Name };
     }
 
+    /// <summary>Another command without the database's files is a tool, such as a loop of dumps. Redis has no known
+    /// data directory.</summary>
+    private static bool MayRunServer(ContainerSpec container, DatabaseKind kind) =>
+        kind == DatabaseKind.Redis || DatabaseServers.KindOf(container) != DatabaseKind.None
+        || DataDirectories.Of(container, kind) is not null
+        || DatabaseServers.FamilyOf("", [], container.Mounts.Select(mount => mount.Target)) == kind;
+
     private static WriterClaim? DataClaimOf(ContainerSpec container)
     {
         var kind = DatabaseImages.KindOf(container.Image);
-        if (kind == DatabaseKind.None || DataDirectory.Of(container, kind) is not { } data)
+        if (kind == DatabaseKind.None || DataDirectories.Of(container, kind) is not { } data)
             return null;
         return new()
         {

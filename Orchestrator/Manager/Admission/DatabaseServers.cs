@@ -1,7 +1,6 @@
-using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 
-namespace Orchestrator.Core.Guesses;
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>Recognizes the database server that a container runs, whatever its image is named. A tool in a database's
 /// image, such as a backup script, is no server. Pure.</summary>
@@ -44,7 +43,7 @@ public static class DatabaseServers
         if (kind == DatabaseKind.None)
             return null;
         var words = container with { Args = [.. container.Args.SelectMany(script => script.Split(' '))] };
-        if (kind == DatabaseKind.Redis || DataDirectory.Of(words, kind) is not { } data)
+        if (kind == DatabaseKind.Redis || DataDirectories.Of(words, kind) is not { } data)
             return server == DatabaseKind.None ? null : new() { Scope = ClaimScope.Replica, Server = server };
         return new()
         {

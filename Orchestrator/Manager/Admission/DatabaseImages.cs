@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
-using Orchestrator.Core.Model;
 
-namespace Orchestrator.Core.Guesses;
+namespace Orchestrator.Manager.Admission;
 
 /// <summary>The image names that supply defaults and warnings. The table is frozen: a new name would change what
 /// existing scripts create. The users of other images state the settings themselves.</summary>
