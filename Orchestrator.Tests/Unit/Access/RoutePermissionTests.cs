@@ -119,7 +119,7 @@ public sealed class RoutePermissionTests
             [new("anonymous"), new("webhook", valid.Secret), new("revoked", revoked.Secret), new("ui-token", await TokenAsync("{}"))]);
     }
 
-    /// <summary>This manager is a follower, so a join gets 503. <c>AdmissionTests</c> covers join tokens on a leader.</summary>
+    /// <summary>This manager is a follower, so a join gets 503. <c>NodeEnrollmentTests</c> covers join tokens on a leader.</summary>
     [Test]
     public async Task Cluster_port_routes_match_their_table()
     {

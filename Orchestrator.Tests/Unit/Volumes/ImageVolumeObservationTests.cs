@@ -119,9 +119,9 @@ internal sealed class ImageVolumeObservationTests
         Assert.That(ended.Task.Status.Volumes, Is.EqualTo(exited.Volumes));
     }
 
-    private Engine.ContainerInspectResponse Container(string path, string command = "serve") => new()
+    private Engine.ContainerInspectResponse Container(string path) => new()
     {
-        Config = new() { Image = "shop/app", Cmd = [command] }, HostConfig = new(),
+        Config = new() { Image = "shop/app" }, HostConfig = new(),
         Mounts = [new() { Type = "volume", Name = Anonymous, Destination = path, Source = Volume, RW = true }],
     };
 

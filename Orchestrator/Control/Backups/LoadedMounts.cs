@@ -11,7 +11,7 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
     private readonly VolumeUsers _users = new(state);
 
     /// <summary>Volume names without a namespace prefix, and host paths.</summary>
-    private IEnumerable<string> Sources => state.DataOf(task).DataOf(state.SpecOf(task).Template)
+    private IEnumerable<string> Sources => WritableMounts.Of(state.SpecOf(task).Template)
         .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
         .Except([restored.DisplayName]);
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Sessions;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 
@@ -106,7 +107,7 @@ internal sealed partial class GroupAdmission(
     private void CheckRole(string id)
     {
         var role = store.Current.Node(new NodeId(id))?.Spec.Role
-            ?? throw Sessions.Admission.Removed(new NodeId(id));
+            ?? throw NodeEnrollment.Removed(new NodeId(id));
         if (role != NodeRole.Manager)
             throw new RejectedException(403,
                 $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");

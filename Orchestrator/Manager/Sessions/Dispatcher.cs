@@ -40,11 +40,11 @@ public sealed class Dispatcher
             AfterCheck = ct => Task.WhenAll(StandaloneAddresses.ReleaseLostAsync(ct), Clones.ClearExpiredAsync(ct)),
         };
         _dataPathMonitor = new DataPathMonitor(context, _shared.Nodes);
-        Enrollment = new Admission(context, _shared.Nodes, logger);
+        Enrollment = new NodeEnrollment(context, _shared.Nodes, logger);
     }
 
     /// <summary>Handles node joins, certificate renewals and leaves.</summary>
-    internal Admission Enrollment { get; }
+    internal NodeEnrollment Enrollment { get; }
 
     /// <summary>Allocates the IP addresses of containers that are started with <c>docker run</c>.</summary>
     internal StandaloneAddresses StandaloneAddresses { get; }

@@ -48,7 +48,7 @@ public static class DispatchingEndpoints
 
     private static Task CaAsync(HttpContext context, StateStore store)
     {
-        var cluster = Admission.ClusterOf(store.Current);
+        var cluster = NodeEnrollment.ClusterOf(store.Current);
         if (cluster.Rotation is not null)
             throw new RejectedException(StatusCodes.Status409Conflict, CaRotations.JoinRejection);
         context.Response.ContentType = "application/x-pem-file";
@@ -63,7 +63,7 @@ public static class DispatchingEndpoints
         var request = await ClusterCall.ReadAsync<CatchUpRequest>(context, MaxBodyBytes, ct);
         var state = store.Current;
         await ClusterCall.WriteAsync(
-            context, CaCatchUp.Respond(request, Admission.ClusterOf(state), state.Node, time.GetUtcNow()), ct);
+            context, CaCatchUp.Respond(request, NodeEnrollment.ClusterOf(state), state.Node, time.GetUtcNow()), ct);
     }
 
     /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
@@ -115,7 +115,7 @@ public static class DispatchingEndpoints
         await dispatcher.StandaloneAddresses.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
     }
 
-    /// <summary>Tells a node which of its volumes and images services use, and which containers a task must await.</summary>
+    /// <summary>Tells a node which volumes and images services use, and which containers delay a task.</summary>
     private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)
     {
         var request = await ClusterCall.ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);

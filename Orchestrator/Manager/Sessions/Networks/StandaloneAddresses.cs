@@ -85,7 +85,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     private static SwarmNetwork RequireAttachable(StateSnapshot state, NodeId node, NetworkId id)
     {
         if (state.Node(node) is null)
-            throw Admission.Removed(node);
+            throw NodeEnrollment.Removed(node);
         var network = state.Network(id) ?? throw new RejectedException(409, "this network was removed");
         return network.Spec.Attachable ? network : throw new RejectedException(409,
             $"network {network.Spec.Name} is not attachable: only service tasks can use it");

@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>Handles the joins, certificate renewals and leaves of nodes.</summary>
-internal sealed partial class Admission(DispatchingContext context, NodeWriter nodes, ILogger logger)
+internal sealed partial class NodeEnrollment(DispatchingContext context, NodeWriter nodes, ILogger logger)
 {
     private const int MaxHostnameLength = 253;
     private const int MaxAttempts = 10;

@@ -10,7 +10,7 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Sessions;
 
-public sealed class AdmissionTests
+public sealed class NodeEnrollmentTests
 {
     private ManagerUnderTest manager = null!;
 
@@ -198,7 +198,7 @@ public sealed class AdmissionTests
     {
         var time = new FakeTimeProvider();
         var context = new DispatchingContext(manager.Store, manager.Proposer, time, IdSource.Secure);
-        var admission = new Admission(context, new NodeWriter(context), NullLogger.Instance);
+        var admission = new NodeEnrollment(context, new NodeWriter(context), NullLogger.Instance);
         int Join() => Assert.Throws<RejectedException>(() => admission.RequireJoinToken("x"))!.Status;
         Assert.That(Enumerable.Range(0, 101).Select(_ => Join()).ToArray(), Is.EqualTo(Enumerable.Repeat(400, 100).Append(429)));
         time.Advance(TimeSpan.FromSeconds(1));
@@ -272,7 +272,7 @@ public sealed class AdmissionTests
         var time = new FakeTimeProvider();
         var proposer = new DirectProposer(manager.Store) { Barrier = new TaskCompletionSource().Task.WaitAsync };
         var context = new DispatchingContext(manager.Store, proposer, time, IdSource.Secure);
-        var admission = new Admission(context, new NodeWriter(context), NullLogger.Instance);
+        var admission = new NodeEnrollment(context, new NodeWriter(context), NullLogger.Instance);
         using var node = manager.AddNode();
         var renewing = admission.RenewAsync(node.Peer, new RenewRequest(), default);
         await time.UntilTimerAsync(TimeSpan.FromSeconds(5));
