@@ -12,7 +12,6 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
 
     /// <summary>Volume names without a namespace prefix, and host paths.</summary>
     private IEnumerable<string> Sources => WritableMounts.Of(state.SpecOf(task).Template)
-        .Where(mount => mount.Type == MountType.Volume || MountSources.MayContainData(mount.Source))
         .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
         .Except([restored.DisplayName]);
 

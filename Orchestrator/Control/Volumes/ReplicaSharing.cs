@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Affinities;
-using Orchestrator.Core.Guesses;
 
 namespace Orchestrator.Control.Volumes;
 

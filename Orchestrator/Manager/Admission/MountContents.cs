@@ -1,4 +1,3 @@
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Admission;

@@ -2,7 +2,6 @@ using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Affinities;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

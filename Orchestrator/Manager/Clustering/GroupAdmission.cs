@@ -106,7 +106,8 @@ internal sealed partial class GroupAdmission(
 
     private void CheckRole(string id)
     {
-        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw Sessions.Admission.Removed(new(id));
+        var role = store.Current.Node(new NodeId(id))?.Spec.Role
+            ?? throw NodeEnrollment.Removed(new NodeId(id));
         if (role != NodeRole.Manager)
             throw new RejectedException(403,
                 $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");

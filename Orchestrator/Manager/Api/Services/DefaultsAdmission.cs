@@ -1,6 +1,5 @@
 using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Guesses;
 using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Upgrades;
 
