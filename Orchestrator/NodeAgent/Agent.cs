@@ -90,7 +90,7 @@ public sealed partial class Agent : IDisposable
             sockets.Listeners.Refused = (path, request) =>
                 runners.All().FirstOrDefault(runner => sockets.PathOf(runner.TaskId) == path)?.RecordRefusal(request);
 
-        _volumes = new VolumeAgent(context, _engineMonitor);
+        _volumes = new VolumeAgent(context, _engineMonitor, runners);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);
         _logExport = new TaskLogExport(context, runners.Records);
@@ -181,7 +181,7 @@ public sealed partial class Agent : IDisposable
             _volumes.WatchAsync(stop.Token), _volumes.RunRemovalsAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.WriteIdentitiesAsync(stop.Token),
             _imageGuard.RunAsync(stop.Token), _checkSocket.RunAsync(stop.Token), _logExport.RunAsync(stop.Token),
-            _archive.RunAsync(stop.Token),
+            _archive.RunAsync(stop.Token), _volumes.SweepAsync(stop.Token),
         ];
         await AwaitAllAsync(loops, stop);
         ct.ThrowIfCancellationRequested();

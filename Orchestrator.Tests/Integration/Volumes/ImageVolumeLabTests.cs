@@ -27,7 +27,7 @@ internal sealed class ImageVolumeLabTests
         const string SavesAtStop = "trap 'echo saved >/app/data/dump; exit' TERM; sleep 999 & wait";
         await Task.WhenAll(CreateAsync("code", "-n", "blue", "app:1"), CreateAsync("cache", "-n", "blue", "app:1", "sh", "-c", SavesAtStop));
 
-        await Task.WhenAll(UpdateAsync("code", "app:2"), UpdateAsync("cache", "app:2"));
+        await Task.WhenAll(UpdateAsync("code", "app:2"), UpdateAsync("cache", "app:1", "--force"));
         Assert.That(await ReadAsync("code", "-n", "blue"), Is.EqualTo("2"));
         Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("saved 1"));
         foreach (var mode in (string[])["--dry-run", "--detach"])
@@ -35,17 +35,20 @@ internal sealed class ImageVolumeLabTests
             var refused = await _cluster.RunAsync("service", "update", mode, "-n", "blue", "--no-resolve-image", "--image", "app:0", "cache");
             Assert.That(refused.Errors, Does.Contain("would hide those of the new one"), mode);
         }
-        await UpdateAsync("cache", "app:3");
-        Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("3"), "this image declares no volume");
+        await UpdateAsync("cache", "app:3", "--storage=/app/data:backing=managed");
+        Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("saved 1"), "although this image declares no volume");
 
         await RunAsync("service", "rm", "-n", "blue", "code", "cache");
         await Eventually.Get("the removal of the containers", () => OnEnginesAsync("ps", "-aq", "--filter=label=swarmnet.namespace=blue"), ids => ids.Length == 0);
-        await CreateAsync("cache", "-n", "blue", "app:2");
+        await OnEnginesAsync("volume", "prune", "--force");
+        var again = await _cluster.RunAsync("service", "create", "--no-resolve-image", "--pull=never", "--name", "cache", "-n", "blue", "app:2");
+        Assert.That(again.Errors, Does.Contain("would hide those of the new one"));
+        await CreateAsync("cache", "-n", "blue", "app:1");
         Assert.That(await ReadAsync("cache", "-n", "blue"), Is.EqualTo("saved 1"));
         Assert.That(await OnEnginesAsync("volume", "ls", "-q", "--filter=dangling=true"), Has.None.Length.EqualTo(64), "no volume has leaked");
 
-        Task UpdateAsync(string name, string image) =>
-            RunAsync("service", "update", "-n", "blue", "--no-resolve-image", "--update-monitor=1ms", "--image", image, name);
+        Task UpdateAsync(string name, string image, params string[] flags) =>
+            RunAsync(["service", "update", "-n", "blue", "--no-resolve-image", "--update-monitor=1ms", "--image", image, .. flags, name]);
     }
 
     [Test]

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Volumes;
+using Orchestrator.Tests.Support.Runtime.Docker;
 using Orchestrator.Tests.Unit.Tasks;
 using Engine = Docker.DotNet.Models;
 
@@ -74,31 +76,59 @@ internal sealed class ImageVolumeObservationTests
     [TestCase("/data", true), TestCase("/runtime", true), TestCase("/var/lib/logs", true)]
     [TestCase("/tmp", false), TestCase("/run/php/", false), TestCase("/var/cache/nginx", false), TestCase("/var/log", false)]
     public void A_temporary_path_is_disposable(string path, bool isReported) =>
-        Assert.That(AnonymousVolumes.OfImage(Container(path), "").Any(), Is.EqualTo(isReported));
+        Assert.That(IsReported(Assignments.Writer(), Container(path)), Is.EqualTo(isReported));
 
     [Test]
-    public void A_stated_unnamed_volume_is_disposable()
+    public void A_stated_unnamed_volume_is_reported_only_to_a_leader_that_expects_it([Values] bool isExpected)
     {
-        var container = Container("/data");
+        var (container, task) = (Container("/data"), Assignments.Writer());
         container.HostConfig!.Mounts = [new() { Type = "volume", Target = "/data/" }];
+        var template = task.Template.MapContainers(spec => spec with { Mounts = [new() { Type = MountType.Volume, Target = "/data/" }] });
 
-        Assert.That(AnonymousVolumes.OfImage(container, ""), Is.Empty);
-        Assert.That(AnonymousVolumes.Of(container), Is.Not.Empty, "it is deleted with the container");
+        Assert.That(IsReported(task with { Template = template, KeepsImageVolumes = true, ReportsStatedVolumes = isExpected }, container), Is.EqualTo(isExpected));
+        Assert.That(AnonymousVolumes.OfImage(container, "").Single().IsStated, "it is not polled");
     }
 
-    [TestCase("apache2-foreground", "volume", true, false), TestCase("apache2-foreground", "folder", true, false)]
-    [TestCase("apache2-foreground", "file", true, true), TestCase("apache2-foreground", "volume", false, true)]
-    [TestCase("mysqld", "volume", true, true)]
-    public void Data_mounted_inside_makes_it_disposable_except_for_a_database(string command, string inner, bool isWritable, bool isReported)
+    [Test]
+    public void Each_uncovered_volume_gets_a_name_and_stays_that_of_its_task()
     {
-        var container = Container("/srv", command);
-        container.Mounts!.Add(new()
-        {
-            Type = inner == "volume" ? "volume" : "bind", Name = "content", Destination = "/srv/content", RW = isWritable,
-            Source = inner == "file" ? Environment.ProcessPath! : _root,
-        });
+        var host = NamedVolumes("/data", "/tmp", "/named", "/memory", "/stated");
+        Assert.That(host.Mounts!.Where(TaskVolumes.IsOwn).Select(mount => mount.Target), Is.EqualTo(["/stated", "/data"]));
 
-        Assert.That(AnonymousVolumes.OfImage(container, "").SelectMany(found => found.MountPoints), Is.EqualTo(isReported ? ["content"] : Array.Empty<string>()));
+        var container = Container("/data");
+        (container.HostConfig, container.Mounts![0].Name) = (host, host.Mounts![^1].Source);
+        Assert.That(AnonymousVolumes.OfImage(container, "").Single().IsStated, Is.False);
+        host.Mounts[^1].VolumeOptions = null;
+        Assert.That(AnonymousVolumes.Of(container), Is.Empty, "a later task mounts it as a kept volume");
+    }
+
+    [TestCase(false, false, true), TestCase(true, false, false), TestCase(false, true, false)]
+    public async Task A_volume_without_its_container_is_deleted_only_if_it_is_unwritten(bool isWritten, bool isAssigned, bool isDeleted)
+    {
+        var (mount, data) = (NamedVolumes("/data").Mounts![^1], Directory.CreateDirectory($"{Volume}/_data").FullName);
+        await File.WriteAllTextAsync($"{data}/of-image", "code");
+        TaskVolumes.MarkFilled(new(new() { Path = "/data", EngineName = mount.Source! }, data, [], IsStated: false));
+        NextFileTime();
+        if (isWritten)
+            await File.WriteAllTextAsync($"{data}/row", "1");
+        var (key, label) = mount.VolumeOptions!.Labels!.Single();
+        await using var engine = await FakeEngine.StartAsync(http => http.Json(
+            $$"""{"Volumes":[{"Name":"{{mount.Source}}","Mountpoint":"{{data}}","Labels":{"{{key}}":"{{label.Replace("\t", "\\t")}}"} }]}"""));
+        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+
+        await runtime.SweepVolumesAsync(_ => isAssigned, default);
+
+        Assert.That(engine.Requests.Any(request => request.Contains(mount.Source!, StringComparison.Ordinal)), Is.EqualTo(isDeleted));
+        Assert.That(VolumeIdentityFile.Read(data)?.Name, Is.EqualTo(isWritten ? "app.data-1" : null));
+    }
+
+    [Test]
+    public void A_mount_inside_it_leaves_the_rest_to_be_kept()
+    {
+        var container = Container("/srv");
+        container.Mounts!.Add(new() { Type = "volume", Name = "content", Destination = "/srv/content", RW = true, Source = _root });
+
+        Assert.That(AnonymousVolumes.OfImage(container, "").SelectMany(found => found.MountPoints), Is.EqualTo(["content"]));
     }
 
     [TestCase("mysqld", true), TestCase("mongod", true), TestCase("redis-server", false), TestCase("/backup.sh", false)]
@@ -127,6 +157,22 @@ internal sealed class ImageVolumeObservationTests
         var ended = TaskProgress.ApplyReport(new(story.View.Task, InspectResult.Of(exited)), new(new() { State = TaskState.Shutdown }));
 
         Assert.That(ended.Task.Status.Volumes, Is.EqualTo(exited.Volumes));
+    }
+
+    private static bool IsReported(Assignment task, Engine.ContainerInspectResponse container) => !ReportedImageVolumes
+        .Of(TaskRecord.New(task with { Template = task.Template.MapContainers(spec => spec with { Mounts = spec.Mounts.RemoveAll(mount => mount.Source != "") }) }),
+            InspectResult.Unknown, [.. AnonymousVolumes.OfImage(container, "").Select(found => found.Volume)]).IsEmpty;
+
+    private static Engine.HostConfig NamedVolumes(params string[] declared)
+    {
+        Mount[] mounts = [new() { Type = MountType.Volume, Source = "files", Target = "/named" }, new() { Type = MountType.Tmpfs, Target = "/memory" }, new() { Type = MountType.Volume, Target = "/stated" }];
+        var task = RuntimeTasks.Task("t1", new() { Image = "app:1", Mounts = [.. mounts] }) with
+        {
+            VolumeOwnerAt = path => path == "/tmp" ? null : new() { Service = "app", Slot = 1, Path = path },
+        };
+        var host = ContainerMapper.Map(task, EngineClient.NewestApi).HostConfig!;
+        TaskVolumes.AddTo(host, task, declared);
+        return host;
     }
 
     private Engine.ContainerInspectResponse Container(string path, string command = "serve") => new()

@@ -5,12 +5,13 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Access;
-using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
@@ -19,6 +20,7 @@ using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Tasks;
 using Orchestrator.NodeAgent.Volumes;
+using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -34,6 +36,7 @@ internal sealed class ImageVolumeTests
     private bool _isDatabase;
     private bool _hasImageFiles;
     private bool _writesWhenStopped;
+    private string _path = "/data";
     private ServiceId _app;
 
     public ImageVolumeTests() => Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
@@ -148,13 +151,143 @@ internal sealed class ImageVolumeTests
         Assert.That(WarningsOf(container => container), Is.Empty);
     }
 
-    [TestCase(false), TestCase(true)]
-    public void An_update_says_that_a_new_image_does_not_replace_the_kept_files_of_an_application(bool isDatabase)
+    [TestCase(false, true, 1), TestCase(false, false, 0), TestCase(true, true, 0)]
+    public void A_new_image_warns_only_about_a_path_that_an_earlier_release_discarded(bool isDatabase, bool hasInnerMount, int warnings)
     {
         _isDatabase = isDatabase;
-        CreateAndWrite();
+        CreateAndWrite(spec => VolumeCluster.Mounting(spec, VolumeCluster.Named("files") with { Target = hasInnerMount ? "/data/themes" : "/themes" }));
 
-        Assert.That(WarningsOf(container => container with { Image = "app:2" }).Any(text => text.Contains("mount an unnamed volume")), Is.EqualTo(!isDatabase));
+        var said = WarningsOf(container => container with { Image = "app:2" }).Where(text => text.Contains("/data")).ToList();
+        Assert.That(said, Has.Count.EqualTo(warnings).And.All.Contain("--storage /data:backing=none"));
+    }
+
+    [TestCase(true, null, null, true), TestCase(true, "/data", null, true), TestCase(true, "/other", null, false)]
+    [TestCase(false, null, null, false), TestCase(false, null, "managed", true), TestCase(true, "/data", "none", false)]
+    public void A_stated_unnamed_volume_is_kept_only_for_a_data_directory_or_on_request(bool isDatabase, string? directory, string? backing, bool isKept)
+    {
+        (_isDatabase, Cluster.ClaimOf) = (isDatabase, _ => directory is null ? null : new() { Target = directory, Server = DatabaseKind.MySql });
+        Create(spec => Unnamed(backing is null ? spec : Stating(spec, $"/data:backing={backing}")));
+        var volume = _mounted[Running.Id];
+
+        Cluster.Update(_app);
+
+        Assert.That((_mounted[Running.Id] == volume, State.Volumes.Count), Is.EqualTo((isKept, isKept ? 1 : 0)));
+        Assert.That(Cluster.AssignmentOf(Running).Template.Container.Mounts, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void The_stated_volume_of_a_running_database_is_adopted_without_a_restart()
+    {
+        Create(Unnamed);
+        var task = Running;
+
+        _isDatabase = true;
+        Cluster.Report(task, TaskState.Running);
+        Cluster.Run();
+
+        Assert.That((Running.Id, State.Volumes.Values.Single().EngineName), Is.EqualTo((task.Id, _mounted[task.Id])));
+    }
+
+    [TestCase(true, false, 1), TestCase(false, true, 1), TestCase(false, false, 0)]
+    public void A_database_or_a_volume_with_a_policy_has_its_record_before_it_starts(bool isDatabase, bool hasPolicy, int records)
+    {
+        (_isDatabase, Cluster.ImageVolumesOf) = (isDatabase, Observe);
+        if (hasPolicy)
+            Cluster.Plane.Apply(Change.Create(Policy(isDump: false) with { Volume = Name }));
+        _app = Cluster.Plane.AddService("app", 1);
+        Cluster.Plane.Settle();
+
+        Cluster.Report(Cluster.Plane.Wanted(_app).Single(), TaskState.Ready);
+        Assert.That(State.Volumes, Has.Count.EqualTo(records));
+    }
+
+    [Test]
+    public void An_unwritten_volume_of_a_replacement_does_not_displace_a_write_from_the_stop()
+    {
+        Create();
+        var volume = _mounted[Running.Id];
+        Cluster.Plane.Apply(Change.Create(Policy(isDump: false) with { Volume = Name }));
+        Cluster.Plane.UpdateService(_app, same => same, template: true);
+        Cluster.Plane.Settle();
+        Cluster.Report(Cluster.Plane.Wanted(_app).Single(task => task.RunningSince is null), TaskState.Ready);
+
+        _written.Add(volume);
+        Cluster.Run();
+        Assert.That((_mounted[Running.Id], Problems.Length), Is.EqualTo((volume, 0)));
+    }
+
+    [TestCase("app:1", false, false, null, false), TestCase("app:1", false, false, "continue", true)]
+    [TestCase("redis:8", false, false, null, true), TestCase("app:1", true, false, null, true)]
+    [TestCase("redis:8", true, true, null, false), TestCase("redis:8", true, false, "wait", false)]
+    public void Written_data_waits_for_its_node_unless_it_is_a_cache(string image, bool reportsRedis, bool hasPolicy, string? onLoss, bool continues)
+    {
+        Cluster.ClaimOf = _ => reportsRedis ? new() { Server = DatabaseKind.Redis } : null;
+        CreateAndWrite(spec => WithImage(onLoss is null ? spec : Stating(spec, $"/data:on-loss={onLoss}"), image));
+        if (hasPolicy)
+            Cluster.Plane.Apply(Change.Create(Policy(isDump: false) with { Volume = Name }));
+
+        Cluster.Set(NodeState.Down, "a");
+        Assert.That((Cluster.NodesOf(_app).Length, Problems.Length), Is.EqualTo(continues ? (1, 1) : (0, 0)));
+    }
+
+    [Test]
+    public void A_report_from_before_a_move_does_not_count_against_the_new_copy()
+    {
+        var data = CreateAndWrite(AsCache);
+        var source = State.Volumes.Values.Single();
+        var changes = new VolumeChangeSet(State, Cluster.Plane.Now);
+        var copy = VolumeCutover.Begin(changes, Name, State.Nodes["b"], new() { Table = Table.VolumeMoves, Operation = "move", Reason = "move" });
+        VolumeCutover.Complete(changes, copy, [source]);
+        Cluster.Scale(_app, 0);
+        Cluster.Plane.Apply([.. changes.Changes]);
+        Cluster.Run();
+
+        Cluster.Scale(_app, 1);
+        Assert.That((Cluster.NodesOf(_app), Data, Problems.Length), Is.EqualTo(("b", data, 0)));
+        Cluster.Report("b", _ => new());
+        Assert.That(new VolumeUsers(State).IsMissing(State.Volumes[copy.Key]), "the node has listed it once");
+    }
+
+    [TestCase(null, null, false), TestCase("old", "old", false), TestCase("old", null, false)]
+    [TestCase(null, "new", true), TestCase("old", "new", true)]
+    public void Only_another_mount_above_it_makes_the_mount_depend_on_the_image(string? before, string? after, bool isConditional)
+    {
+        _path = "/app/data";
+        CreateAndWrite(spec => Above(spec, before));
+        Cluster.Update(_app, spec => Above(spec, after));
+
+        var mount = Cluster.AssignmentOf(Running).Template.Container.Mounts.Single(one => one.Target == _path);
+        Assert.That(mount.Volume!.Labels.ContainsKey(StackLabels.IfDeclared), Is.EqualTo(isConditional));
+
+        static ServiceSpec Above(ServiceSpec spec, string? name) =>
+            VolumeCluster.Mounting(spec, name is null ? [] : [VolumeCluster.Named(name) with { Target = "/app" }]);
+    }
+
+    [TestCase("/data", true), TestCase("/data/17", false)]
+    public void A_new_mount_is_refused_only_at_the_data_directory_of_the_working_server(string directory, bool isRefused)
+    {
+        (_isDatabase, Cluster.ClaimOf) = (true, container => new() { Target = container.Image == "db:17" ? directory : "/data", Server = DatabaseKind.Postgres });
+        CreateAndWrite();
+        Cluster.Update(_app, spec => WithImage(spec, "db:17"));
+        var old = State.Service(_app)!;
+        var next = old with { Spec = VolumeCluster.Mounting(old.Spec, VolumeCluster.Named("new") with { Target = "/data" }) };
+
+        Assert.That(KeptDatabases.Problem(State, next), isRefused ? Is.Not.Null : Is.Null);
+    }
+
+    [TestCase(true, UpdateState.Paused), TestCase(false, UpdateState.RollbackStarted)]
+    public void An_automatic_rollback_does_not_run_the_old_image_on_the_files_of_the_failed_one(bool hasImageFiles, UpdateState result)
+    {
+        _hasImageFiles = hasImageFiles;
+        Create(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst, FailureAction = FailureAction.Rollback } });
+        Cluster.Plane.UpdateService(_app, spec => WithImage(spec, "app:2"), template: true);
+        Cluster.Plane.Settle();
+        var next = Cluster.Plane.Wanted(_app).Single(task => task.RunningSince is null);
+        _writesWhenStopped = true;
+
+        Cluster.Report(next, TaskState.Failed);
+        Cluster.Plane.Settle();
+        Assert.That(State.Service(_app)!.UpdateStatus!.State, Is.EqualTo(result));
     }
 
     [TestCase(MountType.Volume, "new", true, 1, true), TestCase(MountType.Bind, "/srv/db", true, 1, true)]
@@ -174,28 +307,73 @@ internal sealed class ImageVolumeTests
             isRefused ? Throws.Exception.Message.Contains("has its database in volume app.data-1") : Throws.Nothing);
     }
 
-    [TestCase("app:2", null, true, false, true), TestCase("app:1", null, true, false, false)]
-    [TestCase("app:2", null, false, false, false), TestCase("app:2", null, true, true, false)]
-    [TestCase("app:2", "", true, false, false), TestCase("app:2", "app.data-{{.Task.Slot}}", true, false, false)]
-    [TestCase("app:undeclared", null, true, false, false), TestCase("app:unknown", null, true, false, true)]
-    [TestCase("app:built", null, true, false, false), TestCase("app:1", null, true, false, true, true)]
-    public async Task A_new_image_is_not_hidden_by_the_files_of_the_old_one(
-        string image, string? source, bool hasImageFiles, bool isDatabase, bool isRefused, bool hasTagMoved = false)
+    [TestCase("app:2", true, false, "would hide"), TestCase("app:2", false, true, null), TestCase(null, true, true, "would hide")]
+    [TestCase("app:2", null, true, "could not compare"), TestCase("app:2", null, false, null), TestCase(null, null, true, null)]
+    [TestCase("app:built", true, true, null, Description = "it is not pushed yet")]
+    public async Task A_new_image_is_not_hidden_by_the_files_of_the_old_one(string? image, bool? hasOtherFiles, bool hasImageFiles, string? refusal)
     {
-        (_isDatabase, _hasImageFiles) = (isDatabase, hasImageFiles);
+        _hasImageFiles = hasImageFiles;
         CreateAndWrite();
         var old = State.Service(_app)!;
-        var spec = old.Spec with { Template = old.Spec.Template.MapContainers(container => container with { Image = image, Env = ["A=1"] }) };
-        var next = source is null ? spec : VolumeCluster.Mounting(spec, new Mount { Type = MountType.Volume, Source = source, Target = "/data" });
-        var store = new StateStore();
-        store.Reset(State);
-        var manager = new ManagerContext(store, null!, null!, null!, TimeProvider.System, null!)
-        {
-            Stats = null!, Streams = null!, Images = new KnownImages(hasTagMoved), BuiltVolumes = new() { ["app:built"] = [] },
-        };
+        var spec = old.Spec with { Template = old.Spec.Template.MapContainers(container => container with { Image = image ?? container.Image, Env = ["A=1"] }) };
 
-        await Assert.ThatAsync(() => KeptImageFiles.RequireNoneAsync(manager, old, next, "", CancellationToken.None),
-            isRefused ? Throws.Exception.Message.Contains("would hide those of the new one").And.Message.Contains("app.data-{{.Task.Slot}}") : Throws.Nothing);
+        await Assert.ThatAsync(() => CheckImageAsync(old with { Spec = spec }, hasOtherFiles),
+            refusal is null ? Throws.Nothing : Throws.Exception.Message.Contains(refusal).And.Message.Contains("--storage /data:backing=managed"));
+    }
+
+    [TestCase("database"), TestCase("managed"), TestCase("none"), TestCase("unnamed")]
+    public async Task A_database_or_a_stated_choice_accepts_any_image(string choice)
+    {
+        (_isDatabase, _hasImageFiles) = (choice == "database", true);
+        CreateAndWrite();
+        var old = State.Service(_app)!;
+        var spec = choice switch { "database" => old.Spec, "unnamed" => Unnamed(old.Spec), _ => Stating(old.Spec, $"/data:backing={choice}") };
+
+        await Assert.ThatAsync(() => CheckImageAsync(old with { Spec = WithImage(spec, "app:2") }, hasOtherFiles: true), Throws.Nothing);
+    }
+
+    [Test]
+    public async Task A_service_that_is_created_again_does_not_serve_the_files_of_another_image()
+    {
+        CreateAndWrite();
+        var old = State.Service(_app)!;
+        Cluster.Remove(_app);
+
+        await Assert.ThatAsync(() => CheckImageAsync(old with { Id = new("again"), Spec = WithImage(old.Spec, "app:2") }, hasOtherFiles: true),
+            Throws.Exception.Message.Contains("would hide"));
+    }
+
+    [Test]
+    public void An_owner_is_read_in_the_short_form_too()
+    {
+        var owner = new ImageVolumeOwner { Service = "app", Slot = 1, Path = "/data", IsDatabase = true };
+        var full = owner with { MountAbove = "", LacksServerData = true, Image = "app:1", ImageId = "sha256:1" };
+
+        Assert.That(ImageVolumeOwner.FromText("app\t1\t\t/data\tTrue\tFalse"), Is.EqualTo(owner));
+        Assert.That((owner.ToText().Split('\t').Length, ImageVolumeOwner.FromText(full.ToText())), Is.EqualTo((6, full)));
+    }
+
+    [TestCase(false), TestCase(true)]
+    public void The_migration_completes_an_owner_and_retires_a_copy_that_a_stated_volume_has_replaced(bool isReplaced)
+    {
+        _isDatabase = true;
+        CreateAndWrite(spec => isReplaced ? Unnamed(spec) : spec);
+        var copy = State.Volumes.Values.Single();
+        Cluster.Plane.Apply(Change.Update(copy with { Owner = copy.Owner! with { MountAbove = null } }));
+
+        var migrated = (Volume)EarlierImageVolumes.Migrate(State, Cluster.Plane.Now).Single().Value!;
+        Assert.That((migrated.Owner!.MountAbove, migrated.IsStale), Is.EqualTo(("", isReplaced)));
+    }
+
+    [Test]
+    public void A_replacement_that_waits_for_its_predecessors_port_is_not_told_to_change_it()
+    {
+        var port = new PortConfig { Target = 80, Published = 8080, Mode = PublishMode.Host };
+        CreateAndWrite(spec => spec with { Endpoint = new() { Ports = [port] } });
+        Cluster.Plane.UpdateService(_app, same => same, template: true);
+        Cluster.Plane.Settle();
+
+        Assert.That(Cluster.ReasonOf(_app), Does.Contain("which its predecessor holds").And.Not.Contain("publish another port"));
     }
 
     [TestCase(true, false, true), TestCase(true, true, false), TestCase(false, false, false)]
@@ -224,11 +402,10 @@ internal sealed class ImageVolumeTests
         Assert.That((Cluster.NodesOf(_app) == "a", Data), Is.EqualTo((false, data)));
     }
 
-    [TestCase(false, false, 0), TestCase(false, true, 1), TestCase(true, true, 0)]
-    public void Only_a_lasting_outage_of_the_engine_counts_as_a_dead_host(bool isDatabase, bool lasts, int running)
+    [TestCase(true, false, 0), TestCase(true, true, 1), TestCase(false, true, 0)]
+    public void Only_a_lasting_outage_of_the_engine_counts_as_a_dead_host(bool isCache, bool lasts, int running)
     {
-        _isDatabase = isDatabase;
-        CreateAndWrite();
+        CreateAndWrite(isCache ? AsCache : null);
         var labels = lasts ? StringMap.Empty.Add(LabelNames.EngineDown, "true") : StringMap.Empty;
         Cluster.Plane.ChangeNode("a", node => node with { Description = node.Description with { RuntimeError = "down", EngineLabels = labels } });
         Cluster.Report(Running, TaskState.Failed);
@@ -354,7 +531,7 @@ internal sealed class ImageVolumeTests
     [Test]
     public void A_cache_survives_a_dead_host_and_a_problem_names_the_way_back_to_its_data()
     {
-        var data = CreateAndWrite();
+        var data = CreateAndWrite(AsCache);
         var kept = State.Volumes.Values.Single();
 
         Cluster.Set(NodeState.Down, "a");
@@ -374,10 +551,9 @@ internal sealed class ImageVolumeTests
     }
 
     [TestCase(false), TestCase(true)]
-    public void Only_a_database_waits_for_a_deleted_volume(bool isDatabase)
+    public void Only_a_cache_continues_without_a_deleted_volume(bool isCache)
     {
-        _isDatabase = isDatabase;
-        CreateAndWrite();
+        CreateAndWrite(isCache ? AsCache : null);
         Cluster.Run();
         var copy = State.Volumes.Values.Single();
         Assert.That(copy.IsActive, "a node lists an anonymous volume only once it has an identity");
@@ -387,7 +563,7 @@ internal sealed class ImageVolumeTests
         Cluster.Report("a", _ => new());
         Cluster.Run();
 
-        Assert.That(State.Volumes.Values.Any(other => other.IsActive), Is.EqualTo(isDatabase));
+        Assert.That(State.Volumes.Values.Any(other => other.IsActive), Is.EqualTo(!isCache));
     }
 
     [TestCase(LabelNames.Semantics, DataDefaults.Swarm), TestCase(WorkloadLabels.Origin, "Deployment/app"), TestCase("swarmnet.run", "on-change")]
@@ -487,7 +663,7 @@ internal sealed class ImageVolumeTests
     [Test]
     public void A_task_that_runs_without_a_copy_is_replaced_when_a_user_activates_that_copy()
     {
-        var data = CreateAndWrite();
+        var data = CreateAndWrite(AsCache);
         var kept = State.Volumes.Values.Single();
         Cluster.Set(NodeState.Down, "a");
         Cluster.Set(NodeState.Ready, "a");
@@ -640,6 +816,15 @@ internal sealed class ImageVolumeTests
         Assert.That(Cluster.Plane.Propose(placement).Accepted, Is.False);
     }
 
+    private static ServiceSpec WithImage(ServiceSpec spec, string image) =>
+        spec with { Template = spec.Template.MapContainers(container => container with { Image = image }) };
+
+    private static ServiceSpec AsCache(ServiceSpec spec) => WithImage(spec, "redis:8");
+
+    private static ServiceSpec Stating(ServiceSpec spec, string item) => spec with { Labels = spec.Labels.SetItem(ServiceOptions.Storage.Label, item) };
+
+    private static ServiceSpec Unnamed(ServiceSpec spec) => VolumeCluster.Mounting(spec, new Mount { Type = MountType.Volume, Target = "/data" });
+
     private void ReportIdentity(string node, string engineName, VolumeIdentity identity)
     {
         var inventory = new VolumeInventory { Volumes = [new() { Name = engineName, Id = identity.Id, IsLocal = true, Identity = identity }] };
@@ -701,20 +886,25 @@ internal sealed class ImageVolumeTests
         var anonymous = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(task.Key)));
         if (!_mounted.ContainsKey(task.Id))
             _mounted[task.Id] = Cluster.AssignmentOf(task).Template.Container.Mounts
-                .FirstOrDefault(mount => MountSources.Normalize(mount.Target) == "/data")?.Source ?? anonymous;
-        var hasStarted = state is TaskState.Running or TaskState.Complete || task.RunningSince is not null;
-        if (_mounted[task.Id] != anonymous || !hasStarted)
+                .FirstOrDefault(mount => MountSources.Normalize(mount.Target) == _path && mount is not { Type: MountType.Volume, Source: "" })?.Source ?? anonymous;
+        var hasStarted = state is TaskState.Running or TaskState.Complete or TaskState.Failed || task.RunningSince is not null;
+        if (_mounted[task.Id] != anonymous)
             return [];
-        if (_writesWhenStopped && state.IsTerminal())
+        if (_writesWhenStopped && hasStarted && state.IsTerminal())
             _written.Add(anonymous);
-        return [new() { Path = "/data", EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase, HasImageFiles = _hasImageFiles }];
+        return [new() { Path = _path, EngineName = anonymous, IsWritten = _written.Contains(anonymous), IsOfDatabase = _isDatabase, HasImageFiles = _hasImageFiles }];
     }
 
-    private sealed class KnownImages(bool hasTagMoved) : IImageFacts
+    /// <param name="hasOtherFiles">null if the node does not report</param>
+    private Task CheckImageAsync(Service next, bool? hasOtherFiles)
     {
-        public Task<IReadOnlyList<string>?> VolumesAsync(ManagerContext manager, string image, string? auth, CancellationToken ct) =>
-            Task.FromResult<IReadOnlyList<string>?>(image switch { "app:unknown" => null, "app:undeclared" => ["/other"], _ => ["/data/"] });
-
-        public Task<bool> HasTagMovedAsync(ManagerContext manager, ServiceTask task, string image, CancellationToken ct) => Task.FromResult(hasTagMoved);
+        var store = new StateStore();
+        store.Reset(State);
+        ImageFilesReport[] reports = hasOtherFiles is { } differ ? [new() { HasOtherFiles = differ }] : [];
+        var manager = new ManagerContext(store, null!, null!, null!, TimeProvider.System, null!)
+        {
+            Stats = null!, Streams = new ScriptedNodes((_, _, stream) => ScriptedNodes.SendAsync(stream, reports)), BuiltImages = ["app:built"],
+        };
+        return KeptImageFiles.RequireNoneAsync(manager, next, CancellationToken.None);
     }
 }

@@ -56,7 +56,7 @@ public sealed class BackupCatalog(StateSnapshot state)
     public BackupPolicy? PolicyOf(string ns, string volume) => StatedPolicyOf(ns, volume) ?? state
         .CopiesOf(EngineNames.Of(ns, volume)).Select(InheritedPolicyOf).FirstOrDefault(policy => policy is not null);
 
-    private BackupPolicy? StatedPolicyOf(string ns, string volume) => state.BackupPolicyNamed(ns, volume)
+    internal BackupPolicy? StatedPolicyOf(string ns, string volume) => state.BackupPolicyNamed(ns, volume)
         ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(pair => pair.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 

@@ -103,9 +103,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>A kept image volume for which its replica does not wait, at least once its other data is restored.
     /// </summary>
-    private bool IsDispensable(Volume copy) => copy.Owner is { } owner
-        && KeptVolumes.KeeperOf(state, copy) is { } service
-        && (!owner.IsDatabase || KeptVolumes.OtherDataOf(state, service, copy).Count > 0);
+    private bool IsDispensable(Volume copy) => KeptVolumes.KeeperOf(state, copy) is { } service
+        && (KeptVolumes.IsCache(state, copy) || KeptVolumes.OtherDataOf(state, service, copy).Count > 0);
 
     private bool HasPolicy(Volume copy) => _catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not null;
 

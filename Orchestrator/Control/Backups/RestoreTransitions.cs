@@ -46,7 +46,9 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         {
             var name = EngineNames.Of(member.Namespace, member.Volume);
             var copy = VolumeCutover.Begin(changes.Volumes, name, node, RunChangeSet.LockOf(member));
-            if (copy.Owner is null && member.Owner is { } owner && ImageVolumes.IsOwnerOf(name, owner))
+            // The snapshot's owner names the image that has filled its data, unless that was unknown.
+            if (member.Owner is { } owner && (copy.Owner is null || owner.MountAbove is not null)
+                && ImageVolumes.IsOwnerOf(name, owner))
                 changes.Volumes.Put(copy with { Owner = owner });
         }
         // The chosen snapshot may have changed the run's kind, and a group has been queued again.

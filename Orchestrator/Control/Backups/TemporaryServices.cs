@@ -35,7 +35,7 @@ internal static class TemporaryServices
         {
             Id = new ServiceId(run.Id), Meta = ObjectMeta.New(now), Spec = spec,
             RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
-        }, state.DefaultsOf(sourceTask));
+        }, state.DefaultsOf(sourceTask) with { Data = null }); // the original's values would keep its volumes
 
         // The target (run.Volume) replaces the backed-up volume. Other writable data becomes an anonymous volume.
         Mount Isolated(Mount mount)

@@ -52,7 +52,7 @@ public sealed class VolumeSiblings(StateSnapshot state, string ns)
         IsOfImageOf(first, second) || IsOfImageOf(second, first);
 
     private bool IsOfImageOf(string image, string named) => !IsMounted(image) && ServicesOf(named).Any(service =>
-        image.StartsWith($"{service.Spec.Name}.", StringComparison.Ordinal) && KeptVolumes.ApplyTo(state, service.Spec)
+        image.StartsWith($"{service.Spec.Name}.", StringComparison.Ordinal) && KeptVolumes.ApplyTo(state, service)
         && state.CopiesOf(EngineNames.Of(ns, image)).All(copy => copy is { Owner: not null, IsActive: false }));
 
     private bool IsMounted(string volume) => _replicas.Of(volume).Any();

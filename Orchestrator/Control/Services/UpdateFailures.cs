@@ -1,6 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
@@ -29,6 +30,9 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
             || FinishedServices.HasCompleted(plan.State, service, update.Status.From ?? 0))
             return Pause(
                 $"{reason}. A migration is not rolled back, because its earlier version may not suit the data");
+        if (KeptVolumes.BlockerOfRollback(plan.State, service) is { } copy)
+            return Pause($"{reason}. It is not rolled back, because volume {copy.DisplayName} has files of the new "
+                + "image, which would hide those of the old one");
         var rollback = Revisions.RollBack(plan.State, service, $"update rolled back {reason}", plan.Now);
         return rollback.IsEmpty ? Pause(reason) : rollback;
     }

@@ -31,6 +31,8 @@ public static class FormatMigration
         }
         if (Introduces(Formats.EncryptedOverlay) && PlainOverlay.IsInUse(state))
             cluster = cluster with { HadPlainOverlay = true };
+        if (Introduces(Formats.EncryptedOverlay))
+            changes.AddRange(EarlierImageVolumes.Migrate(state, now));
         if (Introduces(Formats.DataDefaults))
             changes.AddRange([
                 .. EarlierManualChanges.Mark(state), .. RevisionBuilds.Of(state).Select(Change.Create),

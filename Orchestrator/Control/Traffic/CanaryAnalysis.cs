@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.StoredData;
 
 namespace Orchestrator.Control.Traffic;
@@ -49,9 +50,9 @@ public static class CanaryAnalysis
             case CanaryStep.Promote:
                 return SetStatus(Revisions.Promoted(status)
                     .WithMessage(StoredMessages.CanaryPromoted + text, UpdateReason.CanaryPromoted));
-            case CanaryStep.RollBack when
-                Revisions.RollBack(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } rollback:
-                return rollback;
+            case CanaryStep.RollBack when KeptVolumes.BlockerOfRollback(state, service) is null
+                && Revisions.RollBack(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } back:
+                return back;
             case CanaryStep.RollBack or CanaryStep.Pause:
                 var paused = status.WithMessage($"canary not promoted: {text}; to continue: swarmnet service promote "
                     + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}");

@@ -1,10 +1,12 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Turns the image volumes in task statuses into <see cref="KeptVolumes"/>. A task may have been placed before
-/// its predecessor's first write was reported. Such a task is evicted, so that its replacement mounts the data. Files
-/// are never merged: if two tasks of a replica have written, the later volume is kept as a stale copy. Pure.</summary>
+/// <summary>Turns the image volumes in task statuses into <see cref="KeptVolumes"/>: at their first write, or at once
+/// for a database, a stated backing or a backup policy of their own. A task may have been placed before its
+/// predecessor's first write was reported. Such a task is evicted, so that its replacement mounts the data. Files are
+/// never merged: if two tasks of a replica have written, the later volume is kept as a stale copy. Pure.</summary>
 /// <param name="tasks">the reported tasks with their new statuses, by ID; evictions are added to them</param>
 internal sealed class ImageVolumeReports(
     StateSnapshot state, VolumeChangeSet volumes, SortedDictionary<string, ServiceTask> tasks, DateTimeOffset now)
@@ -17,15 +19,10 @@ internal sealed class ImageVolumeReports(
         {
             if (state.Node(task.NodeId) is not { } node)
                 continue;
-            var applies = KeptVolumes.ApplyTo(state, state.SpecOf(task));
-            if (applies)
-            {
-                EvictIfMisplaced(task);
-                NoteDeleted(task);
-                CompleteFailover(task);
-            }
+            EvictIfMisplaced(task);
+            CompleteFailover(task);
             foreach (var volume in task.Status.Volumes)
-                Apply(tasks[task.Key], volume, node, applies);
+                Apply(tasks[task.Key], volume, node);
         }
     }
 
@@ -41,22 +38,11 @@ internal sealed class ImageVolumeReports(
         if (task is not { PinnedNode: null, Status.State: <= TaskState.Ready, Eviction: null } || !task.IsDesiredToRun()
             || state.Service(task.ServiceId) is not { } service)
             return;
-        if (KeptVolumes.Of(state, state.SpecOf(task), task.Slot).FirstOrDefault(IsNeededElsewhere) is { } missed)
+        if (FeatureIndex.ImageVolumesOf(state, service.Spec, task.Slot).FirstOrDefault(IsNeededElsewhere) is { } missed)
             Evict(task, missed);
 
-        bool IsNeededElsewhere(Volume copy) =>
-            copy.NodeId != task.NodeId && !KeptVolumes.MayLeaveBehind(state, service, copy);
-    }
-
-    /// <summary>An anonymous volume counts as missing only once its node should list it. One that was deleted before it
-    /// got its identity is never listed, so only the error of a waiting task shows that it is gone.</summary>
-    private void NoteDeleted(ServiceTask task)
-    {
-        var deleted = task.Status.Details.DeletedVolume;
-        foreach (var stored in VolumeInventory.IsAnonymous(deleted) ? KeptVolumes.Of(state, task) : [])
-            if (volumes.ActiveOn(stored.Name, stored.NodeId) is { IsLabelled: false } copy
-                && copy.EngineName == deleted)
-                volumes.Put(copy with { IsLabelled = true });
+        bool IsNeededElsewhere(Volume copy) => copy.NodeId != task.NodeId && KeptVolumes.Keeps(state, task, copy.Owner!)
+            && !KeptVolumes.MayLeaveBehind(state, service, copy);
     }
 
     /// <summary>A copy stays with its replica until that has started elsewhere, because its node may return.</summary>
@@ -69,25 +55,29 @@ internal sealed class ImageVolumeReports(
             if (stored.NodeId == task.NodeId || volumes.ActiveOn(stored.Name, stored.NodeId) is not { Lock: null } copy
                 || !KeptVolumes.MayLeaveBehind(state, service, copy))
                 continue;
-            var isRequested = VolumeFailover.Of(state, service.Id) == FailoverPolicy.Always;
+            var isRequested = KeptVolumes.OnLoss(state, service, copy).OnLoss == FailoverPolicy.Always;
             volumes.Put(copy.AsStale() with { Warning = isRequested ? "" : LeftBehind(copy, task) });
             EvictReplica(task, copy, other => other.NodeId == copy.NodeId);
         }
     }
 
-    private void Apply(ServiceTask task, ImageVolume volume, Node node, bool applies)
+    private void Apply(ServiceTask task, ImageVolume volume, Node node)
     {
         var spec = state.SpecOf(task);
-        var owner = volume.OwnerIn(spec.Name, task.Slot);
+        if (OwnerOf(task, volume) is not { } owner)
+            return;
+        var isStated = ImageVolumes.MountAt(KeptVolumes.ContainerOf(spec.Template, owner)!, owner.Path) is not null;
         var name = EngineNames.Of(spec.Namespace, owner.VolumeName());
         var active = volumes.CopiesOf(name)
             .FirstOrDefault(copy => copy.IsActive && (task.PinnedNode is null || copy.NodeId == node.Id));
         var isRecorded = volumes.CopiesOf(name)
             .Any(copy => copy.NodeId == node.Id && copy.EngineName == volume.EngineName);
-        if (!applies)
+        if (!KeptVolumes.Keeps(state, task, active?.Owner ?? owner))
         {
             // The service has opted out, and this task has started without the data. It must not return to it later.
-            if (active is { Owner: not null, Lock: null } && !isRecorded && IsCurrent(task))
+            // A stated volume only covers the data until a rollback, unless it would be kept by default.
+            if (active is { Owner: { } kept, Lock: null } && !isRecorded && IsCurrent(task)
+                && (!isStated || kept.HasServerData))
                 volumes.Put(active.AsStale());
             return;
         }
@@ -96,13 +86,18 @@ internal sealed class ImageVolumeReports(
             active = volumes.Put(active with { Owner = owner });
         if (isRecorded)
         {
-            if (active?.EngineName == volume.EngineName && !IsCurrent(task))
+            if (active?.EngineName != volume.EngineName)
+                return;
+            if (volume.HasImageFiles && !active.Owner!.HasImageFiles) // it was recorded before its first write
+                volumes.Put(active with { Owner = active.Owner with { HasImageFiles = true } });
+            if (!IsCurrent(task))
                 EvictReplica(task, active, other => HasOwnVolumeAt(other, volume));
             return;
         }
         if (active is not null && IsCurrent(task))
             Evict(task, active);
-        if (!volume.IsWritten)
+        var mayHaveData = volume.IsWritten || (isStated && (IsCurrent(task) || VolumeMounts.HasRun(task)));
+        if (!mayHaveData && (active is not null || !IsRecordedUnwritten(task, owner, name)))
             return;
         var copy = volumes.New(name, node, volume.EngineName) with
         {
@@ -119,6 +114,36 @@ internal sealed class ImageVolumeReports(
         // An older task keeps serving until this one has taken over, but not if this one is stopped instead.
         EvictReplica(task, volumes.Put(copy), other => other.Meta.CreatedAt >= task.Meta.CreatedAt
             || (!IsCurrent(task) && HasOwnVolumeAt(other, volume)));
+    }
+
+    /// <returns>null if the task has no such container</returns>
+    private ImageVolumeOwner? OwnerOf(ServiceTask task, ImageVolume volume)
+    {
+        var owner = volume.OwnerIn(state.SpecOf(task).Name, task.Slot);
+        if (KeptVolumes.ContainerOf(state.SpecOf(task).Template, owner) is not { } container)
+            return null;
+        return !state.AllowsNewFields() ? owner : owner with
+        {
+            MountAbove = ImageVolumes.MountAbove(container, owner.Path), Image = container.Image,
+            ImageId = volume.ImageId,
+            LacksServerData = owner is { IsDatabase: true, Container: "" }
+                && task.Status.Claim is { Target.Length: > 0 } claim && claim.Target != owner.Path,
+        };
+    }
+
+    /// <summary>An empty volume must not take the place of one to which a predecessor may still write.</summary>
+    private bool IsRecordedUnwritten(ServiceTask task, ImageVolumeOwner owner, string name)
+    {
+        if (!task.IsDesiredToRun() || task.Status.State.IsTerminal() || task.Eviction is not null
+            || state.Service(task.ServiceId) is not { } service)
+            return false;
+        var isStated = EffectiveValues.OfUnnamed(state, service, owner.Container, owner.Path).BackingRow
+            == MountRow.Stated;
+        return (owner.IsDatabase || isStated || KeptVolumes.HasOwnPolicy(state, name))
+            && !state.TasksOf(task.ServiceId).Values.Select(stored => tasks.GetValueOrDefault(stored.Key) ?? stored)
+                .Any(other => other.SlotKey == task.SlotKey && other.Meta.CreatedAt < task.Meta.CreatedAt
+                    && other.Status.State is TaskState.Starting or TaskState.Running
+                    && state.Node(other.NodeId) is { IsDown: false });
     }
 
     private static bool HasOwnVolumeAt(ServiceTask task, ImageVolume volume) =>

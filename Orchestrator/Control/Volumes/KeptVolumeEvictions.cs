@@ -12,7 +12,7 @@ internal static class KeptVolumeEvictions
     public static IEnumerable<Change> For(StateSnapshot state, Volume copy, DateTimeOffset now)
     {
         if (copy.Owner is not { } owner || KeptVolumes.ServiceOf(state, copy) is not { } service
-            || !KeptVolumes.ApplyTo(state, service.Spec) || !KeptVolumes.IsUncovered(service.Spec.Template, owner))
+            || !KeptVolumes.Keeps(state, service.Spec, owner))
             return [];
         var permit = StopPermit.Unconditional(StopCause.OutdatedCopy, now);
         return from task in state.ActiveTasksOf(service.Id)

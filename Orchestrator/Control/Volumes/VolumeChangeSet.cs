@@ -1,3 +1,5 @@
+using Orchestrator.Control.Upgrades;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A unit of work over the volume table: it loads records on first use, and collects uncommitted changes.
@@ -38,8 +40,12 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
         EngineName = name,
         NodeId = node.Id,
         Hostname = node.Description.Hostname,
-        Owner = Load(name).Find(copy => copy.Owner is not null)?.Owner,
+        Owner = Load(name).Where(copy => copy.Owner is not null).MaxBy(copy => copy.IsActive)?.Owner,
     };
+
+    /// <returns>the value of <see cref="Volume.IsUnlisted"/> for a copy that becomes active</returns>
+    public bool IsUnlisted(Volume copy) =>
+        state.AllowsNewFields() && state.Node(copy.NodeId)?.Description.Volumes?.Find(copy.EngineName)?.Id != copy.Id;
 
     /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation (a
     /// timestamp), so that a cluster restored from a backup can identify the newest copy.</summary>

@@ -69,15 +69,12 @@ public sealed class VolumeController : IController
             changeSet.Delete(volume);
     }
 
-    /// <summary>By default, only a database waits for a kept image volume that was deleted.</summary>
+    /// <summary>Only a cache continues without a kept image volume that was deleted.</summary>
     private static bool IsLostAndDispensable(StateSnapshot state, Volume volume) =>
         volume is { IsActive: true, Lock: null, Owner: not null }
         && state.Node(volume.NodeId) is { IsReady: true } node && !PendingReports.IsReportPending(node)
         && new VolumeUsers(state).IsAbsent(volume)
-        && KeptVolumes.KeeperOf(state, volume) is { } service
-        && (ServiceOptions.VolumeFailover.IsSet(service.Spec)
-            ? ServiceOptions.VolumeFailover.Of(service.Spec)
-            : !volume.Owner.IsDatabase);
+        && KeptVolumes.KeeperOf(state, volume) is not null && KeptVolumes.IsCache(state, volume);
 
     /// <summary>Whether a stale copy was deleted through Docker, while an intact active copy exists. Otherwise
     /// the record is kept: it shows that the volume was replaced, and the disk might merely be unmounted.</summary>
@@ -101,6 +98,8 @@ public sealed class VolumeController : IController
             changeSet.Delete(volume);
         else if (inventory?.Removals.FirstOrDefault(removal => removal.RemovalId == volume.RemovalId) is { } result)
             ApplyRemovalResult(changeSet, volume, result);
+        else if (volume.IsUnlisted && found?.Id == volume.Id)
+            changeSet.Put(volume with { IsLabelled = true, IsUnlisted = false });
         else if (isLabelled != volume.IsLabelled || volume.Hostname != node.Description.Hostname)
             changeSet.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }

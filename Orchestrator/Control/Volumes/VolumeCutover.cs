@@ -37,6 +37,7 @@ internal static class VolumeCutover
             IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Lock = null,
             Slots = [.. oldCopies.SelectMany(copy => copy.Slots).Distinct()],
             StoredDataId = oldCopies.FirstOrDefault()?.LineageId ?? "", // the lineage ID, which identifies the data
+            IsUnlisted = changeSet.IsUnlisted(target),
             Rewinds = oldCopies.FirstOrDefault()?.Rewinds ?? [],
         });
     }

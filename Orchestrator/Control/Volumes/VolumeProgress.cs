@@ -43,6 +43,9 @@ public static class VolumeProgress
         }
         if (!copy.IsCreated && HasCreatedContainer(task)) // Docker creates the volume with the container
             copy = volumes.Put(copy with { IsCreated = true });
+        // A copy that was deleted before its node listed it is never listed. Only a waiting task's error shows that.
+        if (task.Status.Details.DeletedVolume == copy.EngineName && VolumeUsers.AwaitsListing(copy))
+            copy = volumes.Put(copy with { IsLabelled = true, IsUnlisted = false });
         if (hasStarted && VolumeMounts.SlotOf(state, task) is { } replica && !copy.Slots.Contains(replica))
             CompleteFailover(state, volumes, copy, replica);
         var mustKeepRecord = copy.IsCreated || DumpLoads.IsLoading(copy); // it has data, or a restore is loading some

@@ -108,9 +108,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         if (storedCopies.Any(stored => stored.Id == copy.Id || stored.Key == copy.Key))
             return;
         var isOnlyCompleteCopy = !copy.IsIncomplete && storedCopies.All(stored => stored.IsIncomplete);
-        // Only a database waits for a newer copy of an image's volume that may not even exist.
-        var mayWait = !identity.IsUnrecorded
-            && (copy.Owner is not { IsDatabase: false } || identity.Successor is not null);
+        // A cache does not wait for a newer copy that may not even exist.
+        var mayWait = !identity.IsUnrecorded && (!KeptVolumes.IsCache(state, copy) || identity.Successor is not null);
         _changeSet.PutKeepingGeneration(
             isOnlyCompleteCopy && mayWait ? AsPlaceholder(copy) : KeptVolumes.Recovered(copy, storedCopies));
     }

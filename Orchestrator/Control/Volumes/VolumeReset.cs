@@ -41,6 +41,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         var activated = target with
         {
             IsStale = false, IsIncomplete = false, IsPerNode = hasCopyPerReplica, IsCreated = true, Warning = "",
+            IsUnlisted = false,
             IsLabelled = false, // may be hand-made; VolumeController sets this again if it finds the ID label
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))], // takes over their replicas
         };

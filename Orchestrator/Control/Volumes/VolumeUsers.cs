@@ -19,10 +19,13 @@ public sealed class VolumeUsers(StateSnapshot state)
         : [];
 
     /// <summary>The Docker volume was created, but its node now reports it as absent or replaced.</summary>
-    public bool IsMissing(Volume volume) => volume.IsCreated
-        && (volume.IsLabelled || !VolumeInventory.IsAnonymous(volume.EngineName)) // listed once it has an identity
+    public bool IsMissing(Volume volume) => volume.IsCreated && !AwaitsListing(volume)
         && state.Node(volume.NodeId)?.Description is { } node && HasCompleteInventory(node)
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
+
+    /// <summary>A node lists an anonymous volume only once it has an identity.</summary>
+    internal static bool AwaitsListing(Volume volume) =>
+        volume.IsUnlisted || (!volume.IsLabelled && VolumeInventory.IsAnonymous(volume.EngineName));
 
     /// <summary>Missing, and no other Docker volume has taken its name.</summary>
     public bool IsAbsent(Volume volume) =>

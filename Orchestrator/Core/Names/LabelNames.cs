@@ -86,6 +86,9 @@ public static class LabelNames
 
     public const string VolumeId = "swarmnet.volume.id";
 
+    /// <summary>On a volume that an agent has created for one task: that task, its replica and the path.</summary>
+    public const string TaskVolume = "swarmnet.volume.task";
+
     /// <summary>On a standalone container: the volumes whose names a manager has replaced with the engine's.</summary>
     public const string VolumeNames = "swarmnet.volume.names";
 

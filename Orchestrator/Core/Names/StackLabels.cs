@@ -18,6 +18,9 @@ public static class StackLabels
     /// <summary>On a volume that stands for an anonymous one, or for an image's <c>VOLUME</c>: its path.</summary>
     public const string AnonymousVolume = "swarmnet.anonymous";
 
-    /// <summary>On a mount that the managers have added: it applies only if the image declares its target.</summary>
+    /// <summary>On a mount that the managers have added: it applies only if the image declares its target.
+    /// With another value than <see cref="Exactly"/>, a parent of the target suffices.</summary>
     public const string IfDeclared = "swarmnet.if-declared";
+
+    public const string Exactly = "exactly";
 }

@@ -37,7 +37,7 @@ public static class IneffectiveLabels
     private static readonly FrozenSet<string> OfVolumes =
     [
         LabelNames.VolumeId, UploadNames.PathLabel, StackLabels.AnonymousVolume, StackLabels.IfDeclared,
-        ContainerOptions.WorldWritableLabel, ContainerOptions.SingleCopyLabel,
+        ContainerOptions.WorldWritableLabel, ContainerOptions.SingleCopyLabel, LabelNames.TaskVolume,
     ];
 
     private static readonly FrozenSet<string> OfServices =

@@ -8,7 +8,6 @@ using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.DryRuns;
 using Orchestrator.Manager.Api.Engines;
-using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Metrics;
 using Orchestrator.Manager.Api.Traffic;
 using Orchestrator.Manager.Api.WebUi;
@@ -17,8 +16,6 @@ namespace Orchestrator.Manager.Api;
 
 public sealed class ApiContext : IDisposable
 {
-    private readonly ImageFacts _images;
-
     private volatile ManagerContext? _manager;
 
     /// <summary>Cancelled when the manager is replaced or removed.</summary>
@@ -29,7 +26,6 @@ public sealed class ApiContext : IDisposable
         (Node, Registries) = (node, registries);
         Metrics = new MetricsReport(this);
         Engines = new EngineDirectory(this);
-        _images = new ImageFacts(this);
     }
 
     public ILocalNode Node { get; }
@@ -115,7 +111,7 @@ public sealed class ApiContext : IDisposable
         manager.RequireNamespace();
         if (http.Features.Get<AdoptedView>() is { } view)
             manager = manager with { Time = view.Time, Reports = view.Reports };
-        return manager with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort, Images = _images };
+        return manager with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
     }
 
     /// <exception cref="ApiException">this node is not an active manager</exception>

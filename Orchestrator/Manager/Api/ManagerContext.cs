@@ -7,7 +7,6 @@ using Orchestrator.Core.Plugins;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
-using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Api.Usage;
@@ -79,9 +78,8 @@ public sealed record ManagerContext(
     /// <summary>The images that a dry run takes from another stack, whose namespace may own them.</summary>
     internal HashSet<string>? PromotedImages { get; init; }
 
-    /// <summary>The <c>VOLUME</c> paths of the images that a dry run's client has built, and may not have pushed yet.
-    /// </summary>
-    internal Dictionary<string, IReadOnlyList<string>?>? BuiltVolumes { get; init; }
+    /// <summary>The images that a dry run's client has built, and may not have pushed yet.</summary>
+    internal HashSet<string>? BuiltImages { get; init; }
 
     /// <summary>Single writes may leave a route unprotected: see <see cref="BypassAdmission"/>.</summary>
     internal bool SkipsRouteCheck { get; init; }
@@ -97,9 +95,6 @@ public sealed record ManagerContext(
     internal NodeReports Reports { get => field ?? (Leader is null ? NodeReports.Assumed : NodeReports.None); init; }
 
     internal int? TlsPort { get; init; }
-
-    /// <summary>Null outside of a request.</summary>
-    internal IImageFacts? Images { get; init; }
 
     /// <summary>Outside of a request, nothing is kept between searches.</summary>
     internal PathSearch PathSearch { get => field ?? new(); private init; }

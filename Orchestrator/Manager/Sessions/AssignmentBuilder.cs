@@ -4,6 +4,7 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -80,7 +81,8 @@ internal static class AssignmentBuilder
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
             StableHostname = StableHostnames.Of(spec, task),
             StartGrace = StartGraces.Of(state, task),
-            KeepsImageVolumes = KeptVolumes.ApplyTo(state, spec),
+            KeepsImageVolumes = KeptVolumes.ApplyTo(state, task),
+            ReportsStatedVolumes = state.AllowsNewFields(),
             SentData = EffectiveValues.AllOf(state, task),
             RestrictsSockets = spec.HasSafeDefaults,
             BlocksMetadata = MetadataAccess.IsBlocked(state, task),

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
 
@@ -41,6 +42,8 @@ internal static class StatusDecision
         if (reported.Error.Length > 0)
             reported = reported with { Error = QuotedCommands.Hide(reported.Error, state.SpecOf(task).Template) };
         var status = StatusSanitizer.Sanitize(reported);
+        if (!status.Volumes.IsEmpty && !state.AllowsNewFields())
+            status = status with { Volumes = [.. status.Volumes.Select(volume => volume with { ImageId = "" })] };
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.
         return task.Status.StoredMinReady == MinReadyKind.WithFallback && status.State.IsTerminal()

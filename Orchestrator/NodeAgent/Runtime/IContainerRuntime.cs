@@ -159,6 +159,10 @@ public sealed record RuntimeTask(
 
     public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
+    /// <summary>The replica for which the managers may keep the unnamed volume at a normalized path, or null if they
+    /// will not. Null for a container that keeps no volume.</summary>
+    public Func<string, ImageVolumeOwner?>? VolumeOwnerAt { get; init; }
+
     /// <summary>The single-writer claims on this container's mounts.</summary>
     public ImmutableArray<WriterClaim> Claims { get; init; } = [];
 
@@ -284,7 +288,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>After a start: a volume keeps the files of another upload. <see cref="Notice"/> names it.</summary>
     public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Empty until the container has started.</summary>
+    /// <summary>Includes disposable ones.</summary>
     public ImmutableArray<ImageVolume> Volumes { get; init; } = [];
 
     /// <summary>The claim of the database that the container is configured to run; null in a listing.</summary>

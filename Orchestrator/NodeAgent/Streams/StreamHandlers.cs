@@ -67,6 +67,12 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             if (await UploadExaminer.ExamineAsync(volumes, query, ct) is { } report)
                 await FrameStream.WriteFrameAsync(stream, report, ct);
         }),
+        ImageFilesStreamRequest query when agent.Runtime is DockerRuntime docker => OutputOnly(async (stream, ct) =>
+        {
+            var comparison = new ImageFileComparison(docker.Client, agent.Clock, docker.Images);
+            if (await comparison.RunAsync(query, ct) is { } report)
+                await FrameStream.WriteFrameAsync(stream, report, ct);
+        }),
         _ => null,
     };
 

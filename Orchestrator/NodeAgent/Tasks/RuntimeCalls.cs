@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Templating;
 using Orchestrator.NodeAgent.Gateway;
@@ -143,7 +144,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 var id = await PrepareAsync(task, text => notice = text, found => created = found, ct);
                 if (created is null && WritableMounts.Exist(task.Assignment.Template)) // it may be a database
                     created = await agent.Runtime.InspectAsync(id, ct);
-                return new(id, task.TaskId, ContainerState.Created) { Notice = notice, Claim = created?.Claim };
+                return new(id, task.TaskId, ContainerState.Created)
+                {
+                    Notice = notice, Claim = created?.Claim, Volumes = created?.Volumes ?? [],
+                };
             case Step.Start start:
                 uploads = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
@@ -219,16 +223,17 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             || main.Shared.Any(source => source.Dependency is { Volumes: true, ReadOnly: false });
         if (!keepsData && task.KeepsImageVolumes)
         {
-            keepsData = await HasImageVolumeAsync(main);
+            keepsData = await HasVolumeAsync("", main);
             main = main with { Pull = main.Pull == PullPolicy.Always ? PullPolicy.Missing : main.Pull }; // just pulled
             foreach (var (name, spec) in others)
-                await WithNamedErrorsAsync(name, async () => keepsData = keepsData || await HasImageVolumeAsync(spec));
+                await WithNamedErrorsAsync(name, async () => keepsData = keepsData || await HasVolumeAsync(name, spec));
         }
         return keepsData ? main with { Container = main.Container with { Hostname = task.StableHostname } } : main;
 
-        async Task<bool> HasImageVolumeAsync(RuntimeTask spec) => (await agent.Runtime.ReadImageVolumesAsync(spec, ct))
-            .Except(spec.Scratch.Select(scratch => scratch.Target))
-            .Any(path => !ImageVolumes.IsTemporary(path) && !KeptData.HasMountAt(spec.Container, path));
+        async Task<bool> HasVolumeAsync(string name, RuntimeTask spec) =>
+            (await agent.Runtime.ReadImageVolumesAsync(spec, ct)).Except(spec.Scratch.Select(scratch => scratch.Target))
+            .Any(path => task.KeepsImageVolumeAt(name, MountSources.Normalize(path))
+                && !KeptData.HasMountAt(spec.Container, path));
     }
 
     /// <summary>Creates the pause container first and the main one last. If that exists, the pod is complete.</summary>

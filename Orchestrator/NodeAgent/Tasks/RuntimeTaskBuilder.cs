@@ -46,6 +46,9 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 Pull = task.Pull,
                 OffersPeerImages = true, // other nodes may supply an image that cannot be pulled
                 RequiredVolumes = task.RequiredVolumes,
+                VolumeOwnerAt = task.KeepsImageVolumes && podContainer?.Kind != PodContainerKind.Init
+                    ? path => VolumeOwnerAt(task, podContainer?.Name ?? "", path)
+                    : null,
                 StartGrace = task.StartGrace,
                 Claims = [.. ClaimsOf(task, podContainer, container, context)],
                 HasDefaultClaims = !task.ServiceLabels.ContainsKey(ServiceOptions.SingleWriter.Label)
@@ -57,6 +60,12 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
             throw RuntimeException.Rejected($"template: {e.Message}", e);
         }
     }
+
+    /// <summary>Only the managers know whether a stated volume has a database's data.</summary>
+    private static ImageVolumeOwner? VolumeOwnerAt(Assignment task, string container, string path) =>
+        task.KeepsImageVolumeAt(container, path) || ImageVolumes.MountAt(task.Template.Container, path) is not null
+            ? new() { Service = task.ServiceName, Slot = task.Slot, Container = container, Path = path }
+            : null;
 
     private static IEnumerable<WriterClaim> ClaimsOf(
         Assignment task, PodContainer? podContainer, ContainerSpec container, TemplateContext context)

@@ -35,6 +35,7 @@ internal static class SparedStarts
 
         bool IsKept(NewMount mount) => grace.Targets.Contains(mount.Target) || (mount.IsDeclared
             && (KeptData.HasMountAt(spec, mount.Target)
-                || (task.Assignment.KeepsImageVolumes && container.Volumes.Any(kept => kept.Path == mount.Target))));
+                || (task.Assignment.KeepsImageVolumeAt(container.NameInPod, mount.Target)
+                    && container.Volumes.Any(kept => kept.Path == mount.Target))));
     }
 }

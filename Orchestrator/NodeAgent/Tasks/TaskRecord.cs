@@ -131,8 +131,9 @@ public sealed record TaskRecord
             : this;
 
     /// <summary>The managers replace this task once they learn of its predecessor's write.</summary>
-    private bool LacksDataOf(TaskRecord other) => Assignment.KeepsImageVolumes && other.Status.Volumes.Any(
-        own => own.IsWritten && Assignment.RequiredVolumes.All(volume => volume.EngineName != own.EngineName));
+    private bool LacksDataOf(TaskRecord other) => other.Status.Volumes.Any(
+        own => own.IsWritten && Assignment.KeepsImageVolumeAt(own.Container, own.Path)
+            && Assignment.RequiredVolumes.All(volume => volume.EngineName != own.EngineName));
 
     public TaskRecord AtHostShutdown() => Assignment.Desired >= TaskState.Shutdown || Status.State.IsTerminal()
         ? this

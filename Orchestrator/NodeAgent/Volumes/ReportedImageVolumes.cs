@@ -18,9 +18,20 @@ internal static class ReportedImageVolumes
             task.Assignment.Template.PodContainer(container.NameInPod) is { Kind: PodContainerKind.Sidecar });
         return
         [
-            .. known.Concat(found).Concat(main).Concat(sidecars.SelectMany(container => container.Volumes))
+            .. known.Concat(found.Concat(main).Concat(sidecars.SelectMany(container => container.Volumes))
+                    .Where(volume => IsReported(task.Assignment, volume)))
                 .GroupBy(volume => volume.EngineName).Select(reports => reports.MaxBy(volume => volume.IsWritten)!)
                 .Take(ImageVolumes.MaxCount),
         ];
+    }
+
+    /// <summary>Other disposable volumes are reported too, which shows that the task has started without a kept copy.
+    /// </summary>
+    private static bool IsReported(Assignment task, ImageVolume volume)
+    {
+        var container = task.Template.PodContainer(volume.Container)?.Container ?? task.Template.Container;
+        return ImageVolumes.MountAt(container, volume.Path) is { Source: "" } stated
+            ? task is { ReportsStatedVolumes: true, KeepsImageVolumes: true } && ImageVolumes.IsUnnamed(stated)
+            : task.Data.OfUnnamed(volume.Container, volume.Path).BackingRow != MountRow.Temporary;
     }
 }

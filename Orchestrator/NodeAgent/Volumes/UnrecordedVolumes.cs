@@ -15,6 +15,7 @@ public static class UnrecordedVolumes
     public static IEnumerable<VolumeIdentityUpdate> Of(TaskRecord task, ContainerObservation? stopped) =>
         from volume in task.Status.Volumes.Concat(stopped?.Volumes ?? [])
         where volume.IsWritten && ImageVolumes.IsValid(volume)
+            && task.Assignment.KeepsImageVolumeAt(volume.Container, volume.Path)
         let owner = volume.OwnerIn(task.Assignment.ServiceName, task.Assignment.Slot)
         select new VolumeIdentityUpdate
         {

@@ -2,15 +2,18 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
 /// <summary>Removes volumes and writes identity files on the managers' request, and keeps the volume list current.
 /// An identity file records whether this node's copy of a volume is current or was replaced.</summary>
-internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor)
+internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor, RunnerTable runners)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IdentityRetryDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(1);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.VolumeAgent");
     private readonly Signal _removalsDue = new(agent.Clock);
@@ -71,6 +74,24 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
                 hasChanged |= await TryWriteIdentityAsync(runtime, update, ct);
             if (hasChanged)
                 monitor.RequestRefresh();
+        }
+    }
+
+    /// <summary>Deletes the volumes of withdrawn tasks whose containers were removed externally.</summary>
+    public async Task SweepAsync(CancellationToken ct)
+    {
+        while (agent.Runtime is DockerRuntime docker)
+        {
+            await Task.Delay(SweepInterval, agent.Clock, ct);
+            try
+            {
+                if (await docker.SweepVolumesAsync(task => runners.Find(task) is not null, ct))
+                    monitor.RequestRefresh();
+            }
+            catch (Exception e) when (e is RuntimeException or IOException or UnauthorizedAccessException)
+            {
+                LogRetry(e.Message);
+            }
         }
     }
 

@@ -109,6 +109,9 @@ public static class RejectionDetails
             if (group.Networks.IsGatewayPort(port, candidate.Node))
                 return new($"requires port {port.Number}/tcp, which the gateway uses on this node",
                     "publish another port, or use a node that is outside the gateway: see swarmnet gateway inspect");
+            else if (!candidate.Allocated.IsFree(port) && IsHeldByPredecessor(group, candidate, port))
+                return new($"requires port {port.Number}/{ProtocolName.Of(port.Protocol)}, which its predecessor holds",
+                    "wait until that task has stopped");
             else if (!candidate.Allocated.IsFree(port))
                 return new($"requires port {port.Number}/{ProtocolName.Of(port.Protocol)}, which is in use",
                     $"publish another port, or {stopAdvice}");
@@ -117,6 +120,15 @@ public static class RejectionDetails
             $"requires a port in {range.Published}-{range.PublishedEnd}/{ProtocolName.Of(range.Protocol)}, "
                 + "all are in use",
             $"publish a larger range, or {stopAdvice}");
+    }
+
+    /// <summary>The port is free once the service's own stopping tasks have ended.</summary>
+    private static bool IsHeldByPredecessor(TaskGroupContext group, Candidate candidate, HostPort port)
+    {
+        var state = group.Networks.State.AllNamespaces;
+        return state.TasksOf(group.Request.Service).Values
+            .Where(task => task.NodeId == candidate.Node.Id && ReservationTable.IsStopping(task))
+            .Aggregate(candidate.Allocated, (rest, task) => rest.WithTask(state.SpecOf(task), task, -1)).IsFree(port);
     }
 
     internal static RejectionDetail Replicas(TaskGroupContext group, Candidate candidate) => new(

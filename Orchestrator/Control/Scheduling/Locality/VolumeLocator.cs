@@ -43,21 +43,25 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
         var policy = VolumeFailover.Of(state, task.ServiceId);
         var (withData, nodesToShare) = (new List<VolumeLocation>(), new List<NodeId>());
+        var awaited = new List<VolumeLocation>();
         foreach (var mount in VolumeMounts.Of(state, task))
         {
-            var volume = Finder.Locate(task, mount, policy);
-            if (policy == FailoverPolicy.Never && MayLeaveBehind(task, mount))
+            var mustWait = mount.Owner is not null && !MayLeaveBehind(task, mount); // whatever the service's policy
+            if (mount.Owner is not null && !mustWait && policy == FailoverPolicy.Never)
                 continue;
-            if (volume.Nodes.Any(node => !FailsOverFrom(node.Id, task, policy)))
+            var volume = Finder.Locate(task, mount, mustWait ? FailoverPolicy.Never : policy);
+            if (mustWait && volume.Nodes.Any())
+                awaited.Add(volume);
+            else if (volume.Nodes.Any(node => !FailsOverFrom(node.Id, task, policy)))
                 withData.Add(volume);
             else // the task has no data in this volume yet, or leaves it behind
                 nodesToShare.AddRange(Finder.NodesToShareWithOtherServices(task, mount, policy));
         }
         if (policy == FailoverPolicy.Always)
-            return new(Required: [], Preferred.Of(task, ownVolumes: withData, fallback: nodesToShare));
+            return new(Required: [.. awaited], Preferred.Of(task, ownVolumes: withData, fallback: nodesToShare));
         if (RequiredBindMounts(task, spec, policy) is { } paths)
             withData.Add(paths);
-        return new(Required: [.. withData], Preferred.Of(task, ownVolumes: [], fallback: nodesToShare));
+        return new(Required: [.. withData, .. awaited], Preferred.Of(task, ownVolumes: [], fallback: nodesToShare));
     }
 
     /// <summary>Whether the slot has never run, and mounts a volume or an absolute path without a node yet.</summary>
@@ -97,8 +101,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         !pin.IsConfirmed && state.Node(pin.NodeId) is { } node && !NodeEligibility.Allows(node, spec)
         && !HostPathPins.MayBeWritten(state, spec, pin);
 
-    private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) => mount.Owner is not null
-        && state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>
+    private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) =>
+        state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>
             copy is { IsActive: true, Owner: not null } && KeptVolumes.MayLeaveBehind(state, service, copy));
 
     /// <summary>Whether the task leaves its data on the node behind.</summary>

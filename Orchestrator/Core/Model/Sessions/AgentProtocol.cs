@@ -237,7 +237,15 @@ public sealed record Assignment
     /// </summary>
     [Key(40)] public DataValues? SentData { get; init; }
 
+    /// <summary>The status also lists the unnamed volumes that the spec states. A leader of the previous release would
+    /// take them for an image's.</summary>
+    [Key(41)] public bool ReportsStatedVolumes { get; init; }
+
     public DataValues Data => SentData ?? UnstoredMounts.Of(new() { Name = "", Template = Template }, new());
+
+    /// <inheritdoc cref="DataValues.OfUnnamed"/>
+    public bool KeepsImageVolumeAt(string container, string path) =>
+        KeepsImageVolumes && Data.OfUnnamed(container, path).Backing == Backing.Managed;
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";

@@ -59,6 +59,7 @@ public enum DialBackOutcome
 [UnionTag(typeof(PathStreamRequest), 14)]
 [UnionTag(typeof(UploadStreamRequest), 15)]
 [UnionTag(typeof(TestServerStreamRequest), 16)]
+[UnionTag(typeof(ImageFilesStreamRequest), 17)]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

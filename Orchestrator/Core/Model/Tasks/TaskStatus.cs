@@ -115,7 +115,7 @@ public sealed record TaskStatus
     /// <summary>The program has exited with 0 after a signal through its engine, as from <c>docker stop</c>.</summary>
     [Key(20)] public bool WasSignaled { get; init; }
 
-    /// <summary>The volumes that Docker has created for the task's images, unless they are disposable.</summary>
+    /// <summary>The volumes without a name that were created for the task, except at temporary paths.</summary>
     [Key(22)] public ImmutableArray<ImageVolume> Volumes
     {
         get => _rare.Volumes;

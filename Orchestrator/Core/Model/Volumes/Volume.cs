@@ -20,7 +20,7 @@ public sealed record Volume : StoreObject, INamespaced
     [Key(4)] public string Hostname { get; init; } = "";
 
     /// <summary>The Docker volume's name: <see cref="Name"/>, with a suffix if a stale copy has that name. An
-    /// image's volume keeps the random name that Docker gave it, until it is moved or restored.</summary>
+    /// image's volume keeps the hexadecimal name of its creation, until it is moved or restored.</summary>
     [Key(5)] public required string EngineName { get; init; }
 
     /// <summary>The replicas whose data is here, such as <c>db.1</c>. Names, unlike IDs, outlive the service.</summary>
@@ -66,6 +66,10 @@ public sealed record Volume : StoreObject, INamespaced
 
     /// <summary>Null unless the managers keep the volume for a <c>VOLUME</c> path of a replica's image.</summary>
     [Key(19)] public ImageVolumeOwner? Owner { get; init; }
+
+    /// <summary>A move or a restore has made this copy, and its node has not listed it yet. The node's report may be
+    /// older than the copy, so it does not show that the copy is missing.</summary>
+    [Key(20)] public bool IsUnlisted { get; init; }
 
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a

@@ -21,7 +21,7 @@ internal static class BackupCoverage
                 .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
             if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is null)
             {
-                if (volume.Owner is not { IsDatabase: false }) // other image volumes often hold caches
+                if (!KeptVolumes.IsCache(state, volume))
                     withoutPolicy.Add(volume);
             }
             else if (last is null)

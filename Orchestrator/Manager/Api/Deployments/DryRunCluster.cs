@@ -17,7 +17,7 @@ internal sealed class DryRunCluster : IProposer
         Manager = real with
         {
             Store = _store, IsDryRun = true, IsSubmission = isSubmission, Audit = null, PromotedImages = [],
-            Proposer = new FormatGuard(_store, this), IsWholeRequest = false, BuiltVolumes = [],
+            Proposer = new FormatGuard(_store, this), IsWholeRequest = false, BuiltImages = [],
             QuotaWrites = new(StringComparer.Ordinal), // separate quota locks, so that real writes do not wait
         };
     }

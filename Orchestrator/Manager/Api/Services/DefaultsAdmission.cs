@@ -27,6 +27,13 @@ internal static class DefaultsAdmission
         };
     }
 
+    /// <summary>The kept volumes that the spec will mount once it is stored.</summary>
+    public static IEnumerable<Volume> KeptVolumesOf(StateSnapshot state, ServiceSpec spec) =>
+        KeptVolumes.Of(state, spec, () => DataOf(state, spec));
+
+    public static DataValues DataOf(StateSnapshot state, ServiceSpec spec) => RevisionDefaults.DataOf(
+        new ServiceRevision { ServiceId = default, Number = 0, Spec = spec, StoredDefaults = Resolve(state, spec) });
+
     /// <summary>Adds the claim that the tasks of the stored service have reported.</summary>
     public static ResolvedDefaults Expected(StateSnapshot state, ServiceSpec spec) =>
         state.AllNamespaces.In(spec.Namespace).ServiceNamed(spec.Name) is { } old

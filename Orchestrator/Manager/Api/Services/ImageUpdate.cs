@@ -42,7 +42,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         };
         if (!response.Changed)
             return response;
-        await KeptImageFiles.RequireNoneAsync(manager, service, WithImage(service.Spec, found), "", ct);
+        await KeptImageFiles.RequireNoneAsync(manager, service with { Spec = WithImage(service.Spec, found) }, ct);
         List<string>? warnings = null;
         var verdicts = await OneShotWrites.CommitAsync(
             manager, async target => warnings = await WriteAsync(target, webhook, before, found, ct),

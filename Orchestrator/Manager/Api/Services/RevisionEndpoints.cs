@@ -51,7 +51,8 @@ internal sealed class RevisionEndpoints(ApiContext context)
             VariableValues.Restore(body, Lookups.Service(manager.State, http.RouteText("id")).Spec);
         var (spec, after, old, next) = new ServiceOperations(manager)
             .Compare(http.RouteText("id"), body, http.Flag("deploy"));
-        await KeptImageFiles.RequireNoneAsync(manager, old, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
+        await KeptImageFiles.RequireNoneAsync(
+            manager, next with { RegistryAuth = RegistryHeader.Text(http) ?? old.RegistryAuth }, http.RequestAborted);
         var broken = ReferenceEquals(next, old)
             ? []
             : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);

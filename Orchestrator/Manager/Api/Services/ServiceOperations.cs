@@ -51,7 +51,6 @@ internal sealed class ServiceOperations(ManagerContext manager)
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(Complete(body, before, stored));
         await CopiedProjects.RequireNoSwitchAsync(manager, stored, spec, ct);
-        await KeptImageFiles.RequireNoneAsync(manager, stored, spec, authOf(stored), ct);
         var isDockerDeployment = UserAgents.IsDocker(manager.UserAgent) && !options.NamesAuthSource;
         var writeWarnings = await ServiceWrites.UpdateAsync(
             manager, target, spec, authOf, ct, options.IsDeployment, isDockerDeployment);

@@ -33,6 +33,7 @@ internal static class ServiceWrites
         var service = NewService(manager, spec, registryAuth);
         if (original is { Spec.HasSafeDefaults: false })
             service = service with { Spec = service.Spec with { HasSafeDefaults = false } };
+        await KeptImageFiles.RequireNoneAsync(manager, service, ct);
         var pins = await AbsolutePathPins.ExamineAsync(manager, service.Spec, ct);
         var warnings = await manager.CommitAsync(state =>
         {
@@ -101,13 +102,15 @@ internal static class ServiceWrites
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
         await CreatedSources.ExamineAsync(manager, spec, manager.State.ServiceNamed(stored.Name), ct);
+        await KeptImageFiles.RequireNoneAsync(manager, target, Next, ct);
         var pins = await AbsolutePathPins.ExamineAsync(manager, spec with { Name = stored.Name }, ct);
-        var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
-        {
-            var next = WithNewSpec(state, old, spec, isDeployment, manager);
-            return next with { RegistryAuth = authOf(old) };
-        }, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct, isDockerDeployment);
+        var warnings = await CommitRevisionAsync(
+            manager, target, Next, UpdateState.Updating, Revisions.InProgress, isDeployment, pins, ct,
+            isDockerDeployment);
         return [.. warnings, .. pins.Warnings];
+
+        Service Next(StateSnapshot state, Service old) =>
+            WithNewSpec(state, old, spec, isDeployment, manager) with { RegistryAuth = authOf(old) };
     }
 
     private static void CheckUpdate(ManagerContext manager, ServiceSpec spec, ServiceSpec stored)
@@ -171,7 +174,13 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
     {
         string[] settingWarnings = [];
-        var warnings = await CommitRevisionAsync(manager with { IsRollback = true }, target, (state, old) =>
+        await KeptImageFiles.RequireNoneAsync(manager, target, Next, ct);
+        var warnings = await CommitRevisionAsync(
+            manager with { IsRollback = true }, target, Next, UpdateState.RollbackStarted, Revisions.RollbackRequested,
+            isDeployment: false, pins: null, ct);
+        return [.. settingWarnings, .. warnings];
+
+        Service Next(StateSnapshot state, Service old)
         {
             var before = number is { } given
                 ? MaintenancePages.ForRollback(old, StoredRevision(state, old, given).Spec)
@@ -187,8 +196,7 @@ internal static class ServiceWrites
                 .. number is null ? KeptOptionWarnings(state, old, before) : [],
             ];
             return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
-        }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, pins: null, ct);
-        return [.. settingWarnings, .. warnings];
+        }
     }
 
     /// <summary>A rollback returns to an earlier task template, but keeps the options (labels) that changed later.
@@ -218,6 +226,8 @@ internal static class ServiceWrites
         ManagerContext manager, Func<StateSnapshot, ServiceSpec> specOf, string recordedAuth, CancellationToken ct)
     {
         var id = ServiceId.From(manager.Ids.Next());
+        await KeptImageFiles.RequireNoneAsync(
+            manager, new() { Id = id, Spec = specOf(manager.State), RegistryAuth = recordedAuth }, ct);
         string[] settingWarnings = [];
         var warnings = await (manager with { IsRollback = true }).CommitAsync(state =>
         {
@@ -245,21 +255,30 @@ internal static class ServiceWrites
 
     /// <summary>Cancels the update, and rolls back the tasks updated so far.</summary>
     /// <remarks>The routes that it restores are still served, so they need no check.</remarks>
-    public static Task<IReadOnlyList<string>> AbortAsync(
-        ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
-        PromoteOrAbortAsync(manager with { IsRollback = true, SkipsRouteCheck = true }, target, (state, service, now) =>
+    public static async Task<IReadOnlyList<string>> AbortAsync(
+        ManagerContext manager, ServiceVersion target, CancellationToken ct)
+    {
+        await KeptImageFiles.RequireNoneAsync(manager, target, (state, old) => !IsUnfinished(old) ? old
+            : Abort(state, old, manager.Time.GetUtcNow()).Select(change => change.Value).OfType<Service>().First(), ct);
+        return await PromoteOrAbortAsync(manager with { IsRollback = true, SkipsRouteCheck = true }, target, Abort, ct);
+
+        static ImmutableArray<Change> Abort(StateSnapshot state, Service service, DateTimeOffset now) =>
             Revisions.RollBack(state, service, Revisions.RollbackRequested, now, UpdateReason.Requested)
                 is { IsEmpty: false } back
                 ? back
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
-                    + $"swarmnet service history {service.Spec.Name}"), ct);
+                    + $"swarmnet service history {service.Spec.Name}");
+    }
+
+    private static bool IsUnfinished(Service service) =>
+        service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: not null };
 
     private static Task<IReadOnlyList<string>> PromoteOrAbortAsync(ManagerContext manager, ServiceVersion target,
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
             var service = target.RequireCurrent(state);
-            return service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: not null }
+            return IsUnfinished(service)
                 ? decide(state, service, manager.Time.GetUtcNow())
                 : throw ApiException.Conflict($"no update of service {service.Spec.Name} is in progress or paused");
         }, ct);

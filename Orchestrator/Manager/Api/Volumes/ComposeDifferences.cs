@@ -1,7 +1,9 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -13,7 +15,7 @@ internal static class ComposeDifferences
     public static IEnumerable<ComposeDifferenceDto> Of(StateSnapshot state, ServiceSpec spec)
     {
         var old = state.ServiceNamed(spec.Name);
-        foreach (var target in AnonymousTargets(spec, old))
+        foreach (var target in AnonymousTargets(state, spec, old))
             yield return Difference(ComposeDifferenceDto.AnonymousVolume, target,
                 $"the volume at {target} of service {spec.Name} has no name, so each task starts with an empty one: "
                 + "name the volume to keep its data across restarts and updates");
@@ -31,7 +33,7 @@ internal static class ComposeDifferences
         }
     }
 
-    private static List<string> AnonymousTargets(ServiceSpec spec, Service? old)
+    private static List<string> AnonymousTargets(StateSnapshot state, ServiceSpec spec, Service? old)
     {
         var targets = spec.Template.AllMounts()
             .Where(mount => mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } })
@@ -39,8 +41,23 @@ internal static class ComposeDifferences
         var createsTasks = targets.Count > 0 && (old is null
             || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
             || !Canonical.Same(old.Spec.Template.Container, spec.Template.Container));
-        return createsTasks ? targets : [];
+        return createsTasks ? targets.FindAll(target => !IsExpected(state, spec, MountSources.Normalize(target))) : [];
     }
+
+    /// <summary>The volume has a stated backing, is kept already, or will be kept for a database.</summary>
+    private static bool IsExpected(StateSnapshot state, ServiceSpec spec, string target) =>
+        StatedValues.Apply(spec, new() { Target = target }).BackingRow == MountRow.Stated
+        || DefaultsAdmission.KeptVolumesOf(state, spec).Any(copy => copy.Owner!.Path == target)
+        || (DefaultsAdmission.DataOf(state, spec).OfUnnamed("", "").Backing == Backing.Managed
+            && spec.Template.AllContainers().Any(container => MayHaveServerData(container, target)));
+
+    private static bool MayHaveServerData(ContainerSpec container, string target) =>
+        ImageVolumes.MountAt(container, target) is { } unnamed
+        && DatabaseServers.ClaimOf(container with
+        {
+            Mounts = container.Mounts.Replace(unnamed, unnamed with { Source = "unnamed" }),
+        }) is { Server: not (DatabaseKind.None or DatabaseKind.Redis) } claim
+        && (claim.Target.Length == 0 || claim.Target == target);
 
     /// <summary>A Compose stack labels its own volumes.</summary>
     private static bool IsExternal(ServiceSpec spec, Mount mount) =>

@@ -1,61 +1,101 @@
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Upgrades;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Deployments;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Keeps a new image from serving the files of the old one. Docker copies an image's files only into an empty
+/// <summary>Keeps an image from serving the files of another one. Docker copies an image's files only into an empty
 /// volume, and no fact shows whether the user needs the new files or those that the tasks have written.</summary>
 internal static class KeptImageFiles
 {
-    /// <exception cref="ApiException">a new image of the update would be hidden</exception>
+    /// <summary>The node may have to pull the image.</summary>
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(20);
+
+    /// <inheritdoc cref="RequireNoneAsync(ManagerContext, Service, CancellationToken)"/>
     public static async Task RequireNoneAsync(
-        ManagerContext manager, Service stored, ServiceSpec next, string registryAuth, CancellationToken ct)
+        ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> next, CancellationToken ct)
     {
-        if (manager.State.Volumes.IsEmpty || !DataDefaults.ApplyTo(next) || manager.Images is not { } images)
+        var (state, old) = (manager.State, Lookups.Service(manager.State, target.Name));
+        if (FeatureIndex.ImageVolumesOf(state, old.Spec).Any())
+            await RequireNoneAsync(manager, next(state, old), ct);
+    }
+
+    /// <param name="next">about to be created or stored</param>
+    /// <exception cref="ApiException">a kept volume would hide files of an image of the service</exception>
+    public static async Task RequireNoneAsync(ManagerContext manager, Service next, CancellationToken ct)
+    {
+        var (state, spec) = (manager.State, next.Spec);
+        var stored = state.ServiceNamed(spec.Name)?.Spec;
+        if (state.Volumes.IsEmpty || (stored is not null && stored.Template.ForceUpdate == spec.Template.ForceUpdate
+            && TemplateIdentity.AreSameVersion(stored, spec)))
             return;
-        var owners = KeptVolumes.Of(manager.State, stored.Spec).Select(copy => copy.Owner!)
-            .Where(owner => owner is { HasImageFiles: true, IsDatabase: false }
-                && KeptVolumes.IsUncovered(next.Template, owner))
-            .DistinctBy(owner => (owner.Container, owner.Path));
-        foreach (var owner in owners)
+        var copies = DefaultsAdmission.KeptVolumesOf(state, spec)
+            .Where(copy => KeptVolumes.ShouldMatchImage(spec, copy.Owner!))
+            .DistinctBy(copy => (copy.NodeId, copy.Owner! with { Slot = 0 }));
+        using var deadline = new Deadline(NodeTimeout, manager.Time, ct);
+        var problems = await Task.WhenAll(copies.Select(copy => ProblemAsync(manager, next, copy, deadline.Token)));
+        ct.ThrowIfCancellationRequested();
+        if (problems.OfType<string>().FirstOrDefault() is { } problem)
+            throw ApiException.Conflict(problem);
+    }
+
+    private static async Task<string?> ProblemAsync(
+        ManagerContext manager, Service next, Volume copy, CancellationToken ct)
+    {
+        var (state, owner) = (manager.State, copy.Owner!);
+        var image = KeptVolumes.ImageOf(next.Spec, owner)!;
+        // A tag without a digest may have been built or loaded again.
+        var hasKnownName = image == owner.Image
+            || (KeptVolumes.KeeperOf(state, copy) is { } stored && image == KeptVolumes.ImageOf(stored.Spec, owner));
+        // The client pushes a build after the preview, and the deployment itself is checked again.
+        var isUnpushed = !manager.IsSubmission && manager.BuiltImages?.Contains(image) == true;
+        if (isUnpushed || (hasKnownName && ImageName.IsImmutable(image)))
+            return null;
+        var report = await QueryAsync(manager, next, copy, ct);
+        if (!(report?.HasOtherFiles ?? (owner.HasImageFiles && !hasKnownName)))
+            return null;
+        var effect = report is null
+            ? $"may hide those of the new one, which node {copy.Hostname} could not compare"
+            : "would hide those of the new one";
+        return $"{owner.Service} keeps {owner.Path} in volume {copy.DisplayName}, which another image has filled. Its "
+            + $"files {effect}. To keep the old files and the written ones, set --storage {owner.Path}:backing=managed "
+            + $"(the label {ServiceOptions.Storage.Label}). To use the new files, set backing=none instead, or mount "
+            + "an unnamed volume there";
+    }
+
+    /// <returns>null if the node does not respond in time, or cannot read the images</returns>
+    private static async Task<ImageFilesReport?> QueryAsync(
+        ManagerContext manager, Service next, Volume copy, CancellationToken ct)
+    {
+        if (manager.State.Node(copy.NodeId) is not { IsReady: true } node
+            || UpgradeGate.IsOlder(node.Description.DaemonVersion))
+            return null;
+        var container = KeptVolumes.ContainerOf(next.Spec.Template, copy.Owner!)!;
+        var mayPull = DeploymentWrite.DenialOf(manager.Caller, new(Verb.Update, "service")) is null;
+        var request = new ImageFilesStreamRequest
         {
-            var image = ImageOf(next, owner)!;
-            if (!await IsNewAsync(manager, stored, next, owner, ct))
-                continue;
-            var declared = manager.BuiltVolumes?.GetValueOrDefault(image)
-                ?? await images.VolumesAsync(manager, image, Wire.OrNull(registryAuth), ct);
-            if (declared?.Any(path => MountSources.IsWithin(owner.Path, MountSources.Normalize(path))) != false)
-                throw ApiException.Conflict(
-                    declared is null ? $"image {image} cannot be read, and {Advice(owner)}" : Advice(owner));
+            Volume = copy.EngineName, Owner = copy.Owner!, Targets = [.. container.Mounts.Select(one => one.Target)],
+            Image = container.Image, ServiceId = next.Id, Namespace = next.Namespace,
+            Pull = mayPull ? ServiceOptions.Pull.Of(next.Spec) : PullPolicy.Never,
+            RegistryAuth = mayPull ? PullCredentials.For(manager.State, next, container.Image) : "",
+        };
+        try
+        {
+            await using var stream = await manager.Streams.OpenAsync(copy.NodeId, request, ct);
+            return await FrameStream.ReadFrameAsync<ImageFilesReport>(stream, ImageFilesReport.MaxBytes, ct);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
+            or OperationCanceledException)
+        {
+            return null;
         }
     }
-
-    /// <summary>An earlier image of the service is not new, so a rollback is never refused. A tag without a digest may
-    /// have been built or loaded again, which matters only if the update replaces the tasks.</summary>
-    private static async Task<bool> IsNewAsync(
-        ManagerContext manager, Service stored, ServiceSpec next, ImageVolumeOwner owner, CancellationToken ct)
-    {
-        var (state, image) = (manager.State, ImageOf(next, owner)!);
-        if (image != ImageOf(stored.Spec, owner))
-            return state.RevisionsOf(stored.Id).All(revision => ImageOf(revision.Spec, owner) != image);
-        var replacesTasks = next.Template.ForceUpdate != stored.Spec.Template.ForceUpdate
-            || !TemplateIdentity.AreSameVersion(stored.Spec, next);
-        return replacesTasks && owner.Container.Length == 0 && !ImageName.IsImmutable(image)
-            && state.ActiveTasksOf(stored.Id).FirstOrDefault(task => task.Slot == owner.Slot) is { } running
-            && await manager.Images!.HasTagMovedAsync(manager, running, image, ct);
-    }
-
-    private static string Advice(ImageVolumeOwner owner)
-    {
-        var name = (owner with { Slot = 0 }).VolumeName() + (owner.Slot > 0 ? "-{{.Task.Slot}}" : "");
-        return $"{owner.Service} has written to {owner.Path}, which also has files of its old image. They would hide "
-            + "those of the new one. To use the new files, mount an unnamed volume there. To keep the old files and "
-            + $"the written ones, mount volume {name} there; in a Compose file, as an external volume";
-    }
-
-    private static string? ImageOf(ServiceSpec spec, ImageVolumeOwner owner) =>
-        KeptVolumes.ContainerOf(spec.Template, owner)?.Image;
 }

@@ -55,14 +55,16 @@ internal static class AssignedVolumes
         return task.Eviction is null ? null : copies.FirstOrDefault(copy => copy.EngineName == name);
     }
 
-    /// <summary>Another image may not declare the path, and then keeps its own files there. A database always gets its
-    /// data: a version that expects it elsewhere then refuses to start, instead of starting empty.</summary>
+    /// <summary>The mount does not depend on the image: a version that expects its data elsewhere then refuses to
+    /// start, instead of starting empty.</summary>
     private static Assignment WithKeptMount(Assignment assignment, ImageVolumeOwner owner, Mount mount)
     {
         var options = mount.Volume! with
         {
             NoCopy = true, // a task may have deleted the image's files
-            Labels = owner.IsDatabase ? mount.Volume.Labels : mount.Volume.Labels.Add(StackLabels.IfDeclared, "true"),
+            Labels = KeptVolumes.NeedsDeclaration(assignment.Template, owner)
+                ? mount.Volume.Labels.Add(StackLabels.IfDeclared, StackLabels.Exactly)
+                : mount.Volume.Labels,
         };
         return assignment with
         {

@@ -6,7 +6,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Creates a task's container, or adopts an existing one. One engine call if the image is present.</summary>
+/// <param name="HasOwnVolumes">see <see cref="TaskVolumes"/></param>
+internal readonly record struct CreatedContainer(string Id, bool HasOwnVolumes);
+
+/// <summary>Creates a task's container, or adopts an existing one.</summary>
 internal sealed partial class ContainerCreator(
     EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images)
 {
@@ -20,17 +23,20 @@ internal sealed partial class ContainerCreator(
     private readonly ImageConfigs _configs = new(client);
     private readonly SharedContainers _shared = new(client, cluster);
     private readonly NetworkConnector _networkConnector = new(client);
-    private readonly EngineVolumes _volumes = new(client, cluster);
     private readonly VolumeSetup _volumeSetup = new(client);
 
     public EngineNetworks Networks { get; } = new(client, cluster, log);
+
+    public EngineVolumes Volumes { get; } = new(client, cluster);
+
+    public TaskVolumes TaskVolumes => field ??= new(client, cluster, Volumes);
 
     public LogRotation Logs { get; } = new(client, cluster);
 
     public VolumeSubpaths Subpaths { get; } = VolumeSubpaths.Of(cluster);
 
     /// <remarks>A pull may take long, so the volumes and shared containers are checked before and after it.</remarks>
-    public async Task<string> CreateAsync(RuntimeTask task, CancellationToken ct)
+    public async Task<CreatedContainer> CreateAsync(RuntimeTask task, CancellationToken ct)
     {
         var api = await client.NegotiateAsync(ct);
         task = await WithoutUndeclaredVolumesAsync(task, ct);
@@ -40,7 +46,7 @@ internal sealed partial class ContainerCreator(
             : ContainerMapper.Map(task, api);
         if (PushedReference.IsPushed(task.Container.Image)) // pushed to the nodes instead of a registry
             body.Image = PushedReference.EngineNameOf(task.Container.Image);
-        await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
+        await Volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         await PrepareImageAsync(task, body, ct);
 
         var sharedContainers = await _shared.FindAsync(task.Shared, ct); // the task shares their network or volumes
@@ -50,12 +56,22 @@ internal sealed partial class ContainerCreator(
             toConnect = ContainerMapper.AddNetworks(
                 body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
 
-        await _volumes.RequireAsync(task, ct); // again, after the pull
+        var ownVolumes = await AddOwnVolumesAsync(task, body.HostConfig!, sharedContainers, ct); // may pull the image
+        await Volumes.RequireAsync(task, ct); // again, after the pull
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
         await NewMountLabel.AddAsync(client, _configs, task, body, ct);
         var volumes = await _volumeSetup.LocateAsync(task, ct);
-        var id = await Subpaths.CreateAsync(
-            task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
+        string id;
+        try
+        {
+            id = await Subpaths.CreateAsync(
+                task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
+        }
+        catch (RuntimeException e) when (e.Failure != RuntimeFailure.Unavailable)
+        {
+            await TaskVolumes.RemoveUnusedAsync(ownVolumes, ct);
+            throw;
+        }
 
         // The container exists, but has not started.
         if (TaskHostsFile.IsNeeded(task))
@@ -64,20 +80,33 @@ internal sealed partial class ContainerCreator(
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
         await VolumeSetup.ApplyAsync(task, volumes, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
-        await _volumes.ReportIgnoredOptionsAsync(task, ct);
+        await Volumes.ReportIgnoredOptionsAsync(task, ct);
         await _networkConnector.ConnectAsync(id, toConnect, ct);
-        return id;
+        return new(id, ownVolumes.Count > 0);
     }
 
-    /// <summary>An image that no longer declares a kept volume's path, or a parent, has its own files there.</summary>
+    private async Task<List<string>> AddOwnVolumesAsync(
+        RuntimeTask task, HostConfig host, IReadOnlyList<SharedContainer> shared, CancellationToken ct)
+    {
+        if (task.VolumeOwnerAt is null)
+            return [];
+        var inherited = shared.Where(source => source.Dependency.Volumes).SelectMany(source => source.Mounts)
+            .Select(mount => mount.Destination ?? "");
+        var declared = (await DeclaredVolumesAsync(task, ct)).Select(MountSources.Normalize);
+        return TaskVolumes.AddTo(host, task, declared.Except(inherited.Select(MountSources.Normalize)));
+    }
+
+    /// <summary>See <see cref="StackLabels.IfDeclared"/>.</summary>
     private async Task<RuntimeTask> WithoutUndeclaredVolumesAsync(RuntimeTask task, CancellationToken ct)
     {
         if (!task.Container.Mounts.Any(IsConditional))
             return task;
-        await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
+        await Volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         var declared = (await ReadImageVolumesAsync(task, ct)).Select(MountSources.Normalize).ToList();
-        var mounts = task.Container.Mounts.RemoveAll(
-            mount => IsConditional(mount) && !declared.Exists(path => MountSources.IsWithin(mount.Target, path)));
+        var mounts = task.Container.Mounts.RemoveAll(mount => IsConditional(mount) && !declared.Exists(
+            path => mount.Volume!.Labels[StackLabels.IfDeclared] == StackLabels.Exactly
+                ? mount.Target == path
+                : MountSources.IsWithin(mount.Target, path)));
         return task with
         {
             Container = task.Container with { Mounts = mounts },
@@ -92,6 +121,11 @@ internal sealed partial class ContainerCreator(
     public async Task<ImmutableArray<string>> ReadImageVolumesAsync(RuntimeTask task, CancellationToken ct)
     {
         await _images.RefreshAsync(task, ct);
+        return await DeclaredVolumesAsync(task, ct);
+    }
+
+    private async Task<ImmutableArray<string>> DeclaredVolumesAsync(RuntimeTask task, CancellationToken ct)
+    {
         var reference = task.Container.Image;
         var image = await _configs.FindAsync(reference, engineName: null, ct)
             ?? await _configs.FindAsync(reference, await _images.FetchAsync(task, ct), ct);

@@ -9,8 +9,8 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Runs tasks as Docker containers. Create and start take one engine call each if the image is present. Containers
-/// without this cluster's label are treated as missing, whatever ID a caller passes.
+/// Runs tasks as Docker containers. Containers without this cluster's label are treated as missing, whatever ID a
+/// caller passes.
 /// </summary>
 /// <param name="client">disposed with the runtime</param>
 /// <param name="images">null: images are neither tracked nor pushed</param>
@@ -40,7 +40,6 @@ public sealed class DockerRuntime(
     private readonly OwnedContainers _ownedContainers = new();
     private readonly ContainerProcesses _processes = new();
     private readonly EngineShutdown _shutdown = new(client, time);
-    private readonly EngineVolumes _volumes = new(client, cluster);
     private readonly ImageVolumeTracker _imageVolumes = new(time);
     private readonly EngineDescriber _describer = new(client, cluster, time, images);
     private long _hostMemory;
@@ -53,6 +52,8 @@ public sealed class DockerRuntime(
 
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
+    private EngineVolumes Volumes => _creator.Volumes;
+
     public Task<NodeDescription> DescribeAsync(CancellationToken ct) => _describer.DescribeAsync(ReadInfoAsync, ct);
 
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
@@ -61,12 +62,14 @@ public sealed class DockerRuntime(
         await new ForeignServers(client, cluster).RequireNoneAsync(task, ct);
         try
         {
-            var id = await (task.Pod is { } roleInPod
+            var (id, hasOwnVolumes) = await (task.Pod is { } roleInPod
                 ? _pods.CreateAsync(_creator, task, roleInPod, ct)
                 : _creator.CreateAsync(task, ct));
             _ownedContainers.AddConnected(id);
             if (task.Container.Mounts.Any(mount => mount.Type == MountType.Tmpfs))
                 _tmpfs.Track(id);
+            if (hasOwnVolumes && await InspectAsync(id, ct) is { } created) // they are reported before the start
+                task.Inspected(created);
             await RequireNoForeignServerAsync(task, id, ct);
             return id;
         }
@@ -139,12 +142,14 @@ public sealed class DockerRuntime(
         if (!await IsOwnedAsync(containerId, ct))
             return;
         var container = _imageVolumes.MayHaveAnonymousVolumes(containerId) ? await FindAsync(containerId, ct) : null;
-        var anonymous = (container is null ? [] : AnonymousVolumes.Of(container)).ToLookup(_volumes.IsRetained);
+        var anonymous = (container is null ? [] : AnonymousVolumes.Of(container))
+            .ToLookup(mount => Volumes.IsRetained(mount.Name!, mount.Source));
         var options = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = !anonymous[true].Any() };
         await StopOrRemoveAsync(
             (docker, token) => docker.Containers.RemoveContainerAsync(containerId, options, token), ChangeTimeout, ct);
-        foreach (var volume in anonymous[true].Any() ? anonymous[false] : [])
-            await _volumes.RemoveIfUnusedAsync(volume.Name!, ct);
+        foreach (var volume in anonymous[false])
+            if (anonymous[true].Any() || TaskVolumes.IsOwn(container!, volume)) // the engine has left it
+                await Volumes.RemoveIfUnusedAsync(volume.Name!, ct);
         _imageVolumes.Forget(containerId);
         _tmpfs.Forget(containerId);
         _ownedContainers.Remove(containerId);
@@ -308,20 +313,24 @@ public sealed class DockerRuntime(
         _creator.Networks.FindAsync(engineId, ct);
 
     public Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct) =>
-        _volumes.RemoveAsync(volume, RemoveAsync, ct);
+        Volumes.RemoveAsync(volume, RemoveAsync, ct);
 
     public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
-        _volumes.LocateAsync(volume, ct);
+        Volumes.LocateAsync(volume, ct);
 
     public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
-        _volumes.CreateAsync(volume, ct);
+        Volumes.CreateAsync(volume, ct);
 
     public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
-        _volumes.FindUserAsync(volume, ct);
+        Volumes.FindUserAsync(volume, ct);
 
-    public void RetainVolumes(IEnumerable<string> engineNames) => _volumes.Retain(engineNames);
+    public void RetainVolumes(IEnumerable<string> engineNames) => Volumes.Retain(engineNames);
 
-    public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
+    /// <inheritdoc cref="TaskVolumes.SweepAsync"/>
+    internal Task<bool> SweepVolumesAsync(Func<TaskId, bool> isAssigned, CancellationToken ct) =>
+        _creator.TaskVolumes.SweepAsync(isAssigned, ct);
+
+    public Task WatchVolumesAsync(Action changed, CancellationToken ct) => Volumes.WatchAsync(changed, ct);
 
     public ValueTask DisposeAsync()
     {

@@ -19,8 +19,8 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     public void Retain(IEnumerable<string> engineNames) => _retained = [.. engineNames];
 
     /// <summary>Whether the managers keep this anonymous volume for a replica.</summary>
-    public bool IsRetained(Engine.MountPoint mount) =>
-        _retained.Contains(mount.Name!) || VolumeIdentityFile.Read(mount.Source) is not null;
+    public bool IsRetained(string name, string? directory) =>
+        _retained.Contains(name) || VolumeIdentityFile.Read(directory) is not null;
 
     /// <summary>Deletes an anonymous volume as the engine does with its container.</summary>
     public async Task RemoveIfUnusedAsync(string name, CancellationToken ct)

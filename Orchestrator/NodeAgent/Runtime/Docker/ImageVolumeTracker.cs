@@ -48,17 +48,23 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
             tracked.HasAnonymous = AnonymousVolumes.Of(details).Any();
             var isNewState = (tracked.State, tracked.FinishedAt) != (container.State, container.FinishedAt);
             (tracked.State, tracked.FinishedAt) = (container.State, container.FinishedAt);
-            if (tracked.HasAnonymous == false || !isNewState || container.StartedAt is not { } reportedStart)
+            if (tracked.HasAnonymous == false || !isNewState)
                 return tracked.Volumes;
             if (tracked.Checks is null)
             {
                 var located = AnonymousVolumes.OfImage(details, container.NameInPod)
                     .OrderBy(item => item.Volume.Path, StringComparer.Ordinal).ToList();
+                tracked.Volumes = [.. located.Select(item => item.Volume)];
+                if (container.StartedAt is not { } reportedStart)
+                {
+                    located.FindAll(item => !item.IsStated).ForEach(TaskVolumes.MarkFilled);
+                    return tracked.Volumes;
+                }
                 var startedAt = tracked.StartedAt < reportedStart ? tracked.StartedAt.Value : reportedStart;
                 tracked.StartedAt = startedAt;
-                tracked.Checks = located.ConvertAll(
-                    item => new VolumeWriteCheck(item.Directory, details.Created, startedAt, item.MountPoints));
-                tracked.Volumes = [.. located.Select(item => item.Volume)];
+                tracked.Checks = located.ConvertAll(item => item.IsStated
+                    ? null
+                    : new VolumeWriteCheck(item.Directory, details.Created, startedAt, item.MountPoints));
             }
             Check(tracked);
         }
@@ -97,7 +103,7 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
         var (before, start) = (tracked.Volumes, time.GetTimestamp());
         tracked.Volumes =
         [
-            .. before.Zip(tracked.Checks!, (volume, check) => volume.IsWritten || !check.IsWritten()
+            .. before.Zip(tracked.Checks!, (volume, check) => volume.IsWritten || check?.IsWritten() != true
                 ? volume
                 : volume with { IsWritten = true, HasImageFiles = check.HasImageFiles() }),
         ];
@@ -124,8 +130,9 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
 
         public ImmutableArray<ImageVolume> Volumes { get; set; } = [];
 
-        /// <summary>In the order of <see cref="Volumes"/>; null until the container has started.</summary>
-        public List<VolumeWriteCheck>? Checks { get; set; }
+        /// <summary>In the order of <see cref="Volumes"/>; null until the container has started. A stated volume has
+        /// no check.</summary>
+        public List<VolumeWriteCheck?>? Checks { get; set; }
 
         public long CheckedAt { get; set; }
 
@@ -133,7 +140,8 @@ internal sealed class ImageVolumeTracker(TimeProvider time)
 
         /// <returns>null if nothing is left to poll</returns>
         public TimeSpan? DueIn(TimeProvider clock) =>
-            State == ContainerState.Running && Volumes.Any(volume => !volume.IsWritten)
+            State == ContainerState.Running
+            && Volumes.Zip(Checks ?? []).Any(pair => pair is { First.IsWritten: false, Second: not null })
                 ? Interval - clock.GetElapsedTime(CheckedAt)
                 : null;
     }

@@ -28,7 +28,7 @@ internal static class NewMountLabel
     {
         var labelled = ContainerLabels.Find(details.Config?.Labels, LabelNames.NewMounts)?.Split('\n') ?? [];
         var declared = (details.Config?.Volumes?.Keys ?? []).Select(MountSources.Normalize).ToList();
-        var stated = (details.HostConfig?.Mounts ?? []).Select(mount => MountSources.Normalize(mount.Target ?? ""));
+        var stated = AnonymousVolumes.StatedTargets(details);
         return
         [
             .. from mount in details.Mounts ?? []

@@ -7,7 +7,7 @@ internal sealed class PodCreator(EngineClient client)
 {
     private readonly PauseImage _image = new(client);
 
-    public async Task<string> CreateAsync(
+    public async Task<CreatedContainer> CreateAsync(
         ContainerCreator creator, RuntimeTask task, PodRole role, CancellationToken ct)
     {
         if (!role.IsPause)

@@ -18,6 +18,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 
     private readonly SortedDictionary<string, PushedImage> _images = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rejectedImages = new(StringComparer.Ordinal);
+    private readonly bool _isSlowToList = scenario.OneIn(3);
     private ImmutableArray<VolumeRemovalResult> _removals = [];
     private ImmutableArray<VolumeIdentityUpdate> _identities = [];
 
@@ -289,7 +290,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
                     Identity = update.Identity,
                     Id = VolumeInventory.IsAnonymous(volume.Entry.Name) ? update.Identity.Id : volume.Entry.Id,
                 };
+        // A loaded engine lists its volumes so late that a move may end first.
         host.Agent?.After(
-            scenario.Seconds(0, 1), () => host.Agent.TrySay(new AgentDescription { Description = host.Description }));
+            scenario.Seconds(0, _isSlowToList ? 20 : 1), () => host.Agent.TrySay(new AgentDescription { Description = host.Description }));
     }
 }

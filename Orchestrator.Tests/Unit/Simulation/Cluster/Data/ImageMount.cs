@@ -25,7 +25,7 @@ internal sealed class ImageMount(DiskVolume volume, bool isOwn, FirstWrite first
     public bool IsPolled { get; set; }
 
     /// <summary>A running container's volume is polled, and that of a stopped one is checked at once.</summary>
-    public ImmutableArray<ImageVolume> Observe(Container container) => !isOwn || container.StartedAt is null ? [] :
+    public ImmutableArray<ImageVolume> Observe(Container container) => !isOwn ? [] :
     [
         new()
         {

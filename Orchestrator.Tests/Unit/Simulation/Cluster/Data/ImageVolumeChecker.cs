@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 /// <summary>
 /// What tasks write to the volumes of their images is never deleted, and in the end either its replica has it or a
 /// problem names it. Only a user gives such data up. A replica starts without it only where no manager could prevent
-/// that, or, unless it is a database, after the loss of the data's node.
+/// that, or, if it is a cache, after the loss of the data's node.
 /// </summary>
 internal sealed class ImageVolumeChecker(DataScenario scenario)
 {
@@ -103,6 +103,9 @@ internal sealed class ImageVolumeChecker(DataScenario scenario)
                 _givenUp.Remove(volume);
             if (copy.IsActive && old is { IsIncomplete: true, Lock.Table: Table.VolumeMoves })
                 scenario.Count(Effect.ImageVolumeMoved);
+            SafetyViolation.Unless(
+                old is not { IsIncomplete: true } || !copy.IsActive || DiskOf(copy) is null || !new VolumeUsers(after).IsMissing(copy),
+                "a report from before a cutover does not count against the new copy", () => $"{DiskOf(copy)} counts as missing");
             if (copy.IsStale && IsNamedByProblem(copy))
                 scenario.Count(old is null ? Effect.TwoTasksWrote : Effect.ImageVolumeLeftBehind);
         }
@@ -125,9 +128,9 @@ internal sealed class ImageVolumeChecker(DataScenario scenario)
         var isUnknown = disks.TrueForAll(volume => RecordOf(volume) is null);
         var isRecalled = task is null || TaskFacts.IsToldToStop(task);
         var service = container.Assignment.ServiceName;
-        if (!PlainSpecs.IsDatabase(service))
-            return wasLost || isUnknown || isRecalled;
-        if (scenario.Cluster.Incarnation > 1 && (isUnknown || isRecalled))
+        if (service == PlainSpecs.Cache && wasLost)
+            return true;
+        if ((!PlainSpecs.IsDatabase(service) || scenario.Cluster.Incarnation > 1) && (isUnknown || isRecalled))
             return true;
         // The named volume keeps the replica on the lost node, until a user restores or resets that volume.
         return wasLost && (isUnknown || isRecalled || !PlainSpecs.HasOnlyImageVolume(service));

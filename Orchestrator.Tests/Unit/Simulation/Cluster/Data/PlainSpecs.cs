@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
-/// <summary>Services as Docker's client creates them, without any option of swarmnet.</summary>
+/// <summary>Services as Docker's client creates them, without any option of swarmnet but the cache's.</summary>
 internal static class PlainSpecs
 {
     /// <summary>A database with its data in the image's volume.</summary>
@@ -9,7 +9,7 @@ internal static class PlainSpecs
     /// <summary>The same with a named volume, whose backups include the image's volume.</summary>
     public const string Forum = "forum";
 
-    /// <summary>Replicas that write to the image's volume at any time, or never.</summary>
+    /// <summary>Replicas that write to the image's volume at any time, or never. They continue without it.</summary>
     public const string Cache = "cache";
 
     /// <summary>Writes to the image's volume and to a named one.</summary>
@@ -67,6 +67,7 @@ internal static class PlainSpecs
         return new()
         {
             Name = name,
+            Labels = name == Cache ? StringMap.Empty.Add("swarmnet.storage", $"{ImagePath}:on-loss=continue") : StringMap.Empty,
             Mode = name == Agent
                 ? new() { Kind = ModeKind.Global }
                 : new() { Replicas = name is Cache or Shop ? scenario.Any([1UL, 2UL, 3UL]) : 1 },

@@ -106,7 +106,7 @@ internal sealed class StackImages(StackChanges changes, ImageLookups lookups, Bu
             throw ApiException.Bad($"BuiltImages: {use.Tag} needs the digest of a pushed image");
         image = StoredNameOf(use, built.Digest) ?? image;
         (use.IsNew, changes.BuiltImages[image]) = (true, built.Volumes);
-        changes.Manager.BuiltVolumes![image] = built.Volumes;
+        changes.Manager.BuiltImages!.Add(image);
         return built.Platform is { } platform
             ? ResolvedImage.Of(image, new ImagePlatform(platform.Architecture ?? "", platform.Os ?? "", ""))
             : new(image, []);
