@@ -16,7 +16,7 @@ public sealed record ImageFilesStreamRequest : StreamRequest
     [Key(3)] public required string Image { get; init; }
     [Key(4)] public PullPolicy Pull { get; init; }
     [Key(5)] public string RegistryAuth { get; init; } = "";
-    [Key(6)] public ServiceId ServiceId { get; init; }
+    [Key(6)] public required ServiceId ServiceId { get; init; }
     [Key(7)] public string Namespace { get; init; } = "";
 }
 
