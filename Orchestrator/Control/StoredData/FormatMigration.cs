@@ -32,7 +32,7 @@ public static class FormatMigration
         if (Introduces(Formats.EncryptedOverlay) && PlainOverlay.IsInUse(state))
             cluster = cluster with { HadPlainOverlay = true };
         if (Introduces(Formats.MountValues))
-            changes.AddRange(StoredPins.Migrate(state));
+            changes.AddRange([.. StoredPins.Migrate(state), .. EarlierImageVolumes.Migrate(state, now)]);
         if (Introduces(Formats.DataDefaults))
             changes.AddRange([
                 .. EarlierManualChanges.Mark(state), .. RevisionBuilds.Of(state).Select(Change.Create),

@@ -159,6 +159,10 @@ public sealed record RuntimeTask(
 
     public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
+    /// <summary>The replica for which the managers may keep the unnamed volume at a normalized path, or null if they
+    /// will not. Null for a container that keeps no volume.</summary>
+    public Func<string, ImageVolumeOwner?>? VolumeOwnerAt { get; init; }
+
     /// <summary>The single-writer claims on this container's mounts.</summary>
     public ImmutableArray<WriterClaim> Claims { get; init; } = [];
 
@@ -295,7 +299,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>After a start: a volume keeps the files of another upload. <see cref="Notice"/> names it.</summary>
     public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Empty until the container has started.</summary>
+    /// <summary>Includes disposable ones.</summary>
     public ImmutableArray<ImageVolume> Volumes { get; init; } = [];
 
     /// <summary>Null without a writable mount, and in a listing.</summary>

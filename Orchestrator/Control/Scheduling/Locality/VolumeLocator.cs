@@ -48,7 +48,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var policy = VolumeFailover.Of(state, task, mount);
-            if (policy == FailoverPolicy.Never && MayLeaveBehind(task, mount))
+            if (mount.Owner is not null && !MayLeaveBehind(task, mount))
+                policy = FailoverPolicy.Never; // whatever the service states for its other mounts
+            else if (mount.Owner is not null && policy == FailoverPolicy.Never)
                 continue;
             if (!TryAdd(Finder.Locate(task, mount, policy), policy))
                 nodesToShare.AddRange(Finder.NodesToShareWithOtherServices(task, mount));
@@ -88,8 +90,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         ];
     }
 
-    private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) => mount.Owner is not null
-        && state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>
+    private bool MayLeaveBehind(ServiceTask task, VolumeMount mount) =>
+        state.Service(task.ServiceId) is { } service && _changeSet.CopiesOf(mount.Name).Any(copy =>
             copy is { IsActive: true, Owner: not null } && KeptVolumes.MayLeaveBehind(state, service, copy));
 
     /// <summary>Whether the task leaves its data on the node behind.</summary>
