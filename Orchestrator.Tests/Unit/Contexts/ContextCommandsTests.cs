@@ -51,6 +51,13 @@ internal sealed class ContextCommandsTests
         Assert.That(new CommandHints(flags, isAboutHost).Apply("swarmnet leave --force"), Is.EqualTo(expected));
     }
 
+    [TestCase("the join token expired: `swarmnet join-token --for 1h worker` on a manager prints a new one", false)]
+    [TestCase("it may have been rotated: `swarmnet join-token worker` (or manager) on a manager shows the current one", false)]
+    [TestCase("run the command that swarmnet join-token worker prints on a manager", false)]
+    [TestCase("Add more managers soon: swarmnet join-token manager", true)]
+    public void A_hint_to_get_a_join_token_on_a_manager_does_not_select_the_joining_host(string text, bool selectsHost) =>
+        Assert.That(new CommandHints(" -H tcp://new:2376", true).Apply(text).Contains("-H"), Is.EqualTo(selectsHost));
+
     [Test]
     public async Task Several_contexts_get_the_same_content_from_a_file_that_can_be_read_only_once()
     {

@@ -31,7 +31,9 @@ internal readonly partial record struct CommandHints(string Flags, bool TargetsH
         var rest = match.Value[Program.Length..];
         var words = rest.Split([' ', '.', ',', ')', '\'', '"'], StringSplitOptions.RemoveEmptyEntries);
         var found = CommandFinder.Find(Catalog.Root, words);
-        var isForOtherHost = found.Args is ["on" or "there", ..]; // as in "run swarmnet doctor on that node"
+        var isForOtherHost = found.Args is ["on" or "there", ..] // as in "run swarmnet doctor on that node"
+            || (words[0].StartsWith("join-token", StringComparison.Ordinal)
+                && rest.Contains(" on a manager", StringComparison.Ordinal));
         if (found.Entry.Build is null || !UsesDaemon(words[0]) || isForOtherHost || words.Contains("--help"))
             return match.Value;
         var needsNamespace = Namespace is not null && IsNamespaced(words[0])

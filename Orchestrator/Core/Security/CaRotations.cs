@@ -17,7 +17,7 @@ public static class CaRotations
     /// <summary>Joins are rejected because the old join tokens may have been stolen along with the old key.</summary>
     public const string JoinRejection =
         "the cluster's CA is being rotated, and no host can join until that is complete: "
-        + "then get the new token with `swarmnet join-token`";
+        + "then get the new token with `swarmnet join-token worker` on a manager";
 
     /// <summary>No certificate outlives its CA, so the leader replaces the CA this long before it expires.</summary>
     public static readonly TimeSpan RenewalPeriod = TimeSpan.FromDays(30);
