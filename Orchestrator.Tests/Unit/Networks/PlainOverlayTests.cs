@@ -193,6 +193,25 @@ public sealed class PlainOverlayTests
         Assert.That(PlainOverlay.CutOffNodes(plane.State), ends ? Has.Length.EqualTo(1) : Is.Empty);
     }
 
+    [TestCase("wg", false, true)]
+    [TestCase("wg,allow", false, true)]
+    [TestCase("wg", true, false, Description = "the networks of h3 fail for a while")]
+    [TestCase("plain", false, false)]
+    public void A_host_without_networks_does_not_prolong_the_exemption(string second, bool hasTask, bool ends)
+    {
+        Start("wg plain none");
+        Upgrade();
+        plane.ChangeNode("h2", node => With(node, second));
+        if (hasTask)
+            plane.Apply(Change.Create(new ServiceTask
+            {
+                Id = new("t"), ServiceId = plane.AddService("web", 0), Revision = 1, Slot = 1,
+                NodeId = plane.State.Nodes.Values.Single(node => node.Number == 3).Id,
+                Addresses = [new() { Network = new("n"), Address = "10.0.0.2" }], Status = new() { State = TaskState.Running },
+            }));
+        Assert.That(PlainOverlay.EndExemption(plane.State), ends ? Is.Not.Null : Is.Null);
+    }
+
     [Test]
     public void A_restore_does_not_exempt_a_node_that_was_cut_off()
     {

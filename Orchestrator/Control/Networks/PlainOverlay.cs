@@ -81,13 +81,23 @@ public static class PlainOverlay
     public static bool IsInUse(StateSnapshot state) =>
         HasTraffic([.. state.Nodes.Values.Where(IsOnNetwork)]) && (IsExempt(state) || !Members(state).Any(Objects));
 
-    /// <summary>Ends the exemption once no node can need it. A node whose networks fail may need it again, and so may
-    /// one that has left or has not connected yet.</summary>
+    /// <summary>Ends the exemption once no node can need it. A node that has left or has not connected yet may need it
+    /// again. A host without networks must not prolong it for the traffic between other nodes, unless its tasks show
+    /// that it had networks.</summary>
     /// <returns>null if nothing changes</returns>
-    public static Change? EndExemption(StateSnapshot state) => state.Cluster is { HadPlainOverlay: true } cluster
-        && (state.Nodes.Values.All(HasWireGuard) || state.Nodes.Values.All(node => Allows(node) == true))
+    public static Change? EndExemption(StateSnapshot state)
+    {
+        if (state.Cluster is not { HadPlainOverlay: true } cluster)
+            return null;
+        var hasTraffic = Members(state).Skip(1).Any();
+        Node[] nodes = [.. state.Nodes.Values.Where(node => !hasTraffic || MayUseNetworks(node))];
+        return nodes.All(HasWireGuard) || nodes.All(node => Allows(node) == true)
             ? Change.Update(cluster with { HadPlainOverlay = false })
             : null;
+
+        bool MayUseNetworks(Node node) => node.Description.Networking is null || HasNetworks(node)
+            || state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && !task.Status.State.IsTerminal());
+    }
 
     /// <summary>The cluster has brought plain traffic through an upgrade or a restore, and still has it. It must
     /// be able to gain and replace hosts. A host that has left and returns counts with its former node.</summary>
