@@ -103,7 +103,8 @@ public sealed class EngineCommandTests
             ["containers", "json"] => $"[{Listed}]",
             ["system", "df"] => $$"""{"Containers":[{{Listed}}],"ContainerUsage":{"Items":[{{Listed}}]} }""",
             ["containers", "app", "json"] => $$"""
-                {"Id":"app","Name":"/app","Path":"hunter2","Args":["hunter2"],"Config":{"Entrypoint":["hunter2"],
+                {"Id":"app","Name":"/app","Path":"hunter2","Args":["hunter2"],
+                 "State":{"Error":"hunter2","Health":{"Log":[{"Output":"hunter2"}]} },"Config":{"Entrypoint":["hunter2"],
                  "Cmd":["hunter2"],"Healthcheck":{"Test":["CMD-SHELL","ping hunter2"]},"Labels":{{Labels}} } }
                 """,
             ["containers", "app", "top"] => """{"Titles":["PID","CMD"],"Processes":[["1","serve -a hunter2"]]}""",

@@ -109,24 +109,6 @@ public sealed class StatusDecisionTests
         Assert.That(task.Status.Message, Has.Length.EqualTo(2048));
     }
 
-    [TestCase("redis-server --requirepass hunter2", "exec: \"redis-server --requirepass hunter2\": not found", "exec: \"redis-server <hidden>\": not found")]
-    [TestCase("/a -p \"hunter2\"", """exec: "/a -p \"hunter2\"": stat /a -p "hunter2": no file""", "exec: \"/a <hidden>\": stat /a <hidden>: no file")]
-    [TestCase("sh|-c|cli --password='hunter2' ping", "unknown option '--password=hunter2'", "unknown option '--password=<hidden>'")]
-    [TestCase("echo|no such table|--limit", "no such table: --limit", "no such table: --limit")]
-    public void An_error_does_not_repeat_the_values_of_a_command(string command, string reported, string stored)
-    {
-        ImmutableArray<string> words = [.. command.Split('|')];
-        ContainerSpec[] containers = [new() { Image = "a", Args = words }, new() { Image = "a", Health = new() { Test = ["CMD", .. words] } }];
-        foreach (var (index, container) in containers.Index())
-        {
-            var service = plane.AddService($"s{index}", 0, spec => spec with { Template = new() { Container = container } });
-            var task = plane.State.Task(Id)! with { Id = new($"t{index}"), ServiceId = service, Meta = new() };
-            plane.Apply(Change.Create(task));
-            var changes = Decide(new ReportedStatus(Here, new() { TaskId = task.Id, Status = new() { State = TaskState.Failed, Error = reported } }));
-            Assert.That(((ServiceTask)changes.Single().Value!).Status.Error, Is.EqualTo(stored));
-        }
-    }
-
     private ImmutableArray<Change> Decide(params ReportedStatus[] reports) =>
         StatusDecision.Decide(plane.State, reports, plane.Now);
 

@@ -20,7 +20,7 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = StatusToStore(state, task, report.Update.Status);
+            var status = StatusToStore(task, report.Update.Status);
             if (!Supersedes(task.Status, status))
                 continue;
             changed[task.Key] = task with
@@ -36,10 +36,8 @@ internal static class StatusDecision
         return [.. volumeChanges, .. changed.Values.Select(Change.Update)];
     }
 
-    private static TaskStatus StatusToStore(StateSnapshot state, ServiceTask task, TaskStatus reported)
+    private static TaskStatus StatusToStore(ServiceTask task, TaskStatus reported)
     {
-        if (reported.Error.Length > 0)
-            reported = reported with { Error = QuotedCommands.Hide(reported.Error, state.SpecOf(task).Template) };
         var status = StatusSanitizer.Sanitize(reported);
         // WithFallback means that the task is within its minReadySeconds, while the old task keeps running. A task that
         // ends in that period must fail the update, even if the report is late. So its final status keeps the mark.

@@ -27,6 +27,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
 
     private async Task DiagnoseAsync(HttpContext http)
     {
+        ErrorOutputFilter.RequireAllNamespaces(http);
         var diagnostics = await context.Node.CollectDiagnosticsAsync(http.RequestAborted);
         var findings = Diagnosis.Of(diagnostics).Select(FindingMapper.ToDto).ToList();
         if (context.Manager is { } manager)

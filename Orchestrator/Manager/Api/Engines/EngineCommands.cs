@@ -22,6 +22,9 @@ internal static class EngineCommands
         HideWords(config, "Cmd", CommandValues.Hide);
         HideWords(config.Field("Healthcheck"), "Test", CommandValues.HideTest);
         HideLabels(config.Field("Labels"));
+        HideText(container.Field("State"), "Error");
+        foreach (var check in container.Field("State").Field("Health").Field("Log").Items())
+            HideText(check, "Output");
     }
 
     public static void HideInListed(JsonNode container)

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
@@ -82,9 +83,17 @@ internal sealed class EventEndpoints(ApiContext context)
 
         Task WriteAsync(IEnumerable<EventDto> events) => writer.WriteAsync(buffer =>
         {
-            foreach (var item in events.Where(item => IsWithin(item, since, until) && IsWanted(item)))
+            foreach (var item in events.Where(item => IsWithin(item, since, until)).Select(Shown).Where(IsWanted))
                 Respond.Write(buffer, item, WireJson.Default.EventDto);
         }, http.RequestAborted);
+
+        // Before the filter, which must not confirm a guess.
+        EventDto Shown(EventDto item)
+        {
+            if (ErrorOutputFilter.Applies(http))
+                item.Actor.Attributes = ErrorOutput.Hide(item.Actor.Attributes);
+            return item;
+        }
 
         bool IsWanted(EventDto item) => filter.Matches(item) || (item.Type == EventMapper.Daemon && http.Flag("gaps"));
     }

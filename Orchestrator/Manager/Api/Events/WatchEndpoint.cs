@@ -85,8 +85,10 @@ internal sealed class WatchEndpoint(ApiContext context)
     {
         message.LacksQuorum = raft.LacksQuorum ? true : null;
         using var buffer = new PoolingArrayBufferWriter<byte>();
+        using var json = new PoolingArrayBufferWriter<byte>();
+        Respond.Write(json, message, WireJson.Default.WatchDto);
         buffer.Write("data: "u8);
-        Respond.Write(buffer, message, WireJson.Default.WatchDto);
+        buffer.Write(ErrorOutputFilter.Apply(http, json.WrittenMemory).Span);
         buffer.Write("\n"u8);
         await WriteAsync(http, buffer.WrittenMemory, time);
     }

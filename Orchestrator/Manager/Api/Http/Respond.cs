@@ -28,7 +28,7 @@ internal static class Respond
     {
         using var buffer = new PoolingArrayBufferWriter<byte>();
         Write(buffer, value, type);
-        await BytesAsync(http, status, buffer.WrittenMemory);
+        await BytesAsync(http, status, ErrorOutputFilter.Apply(http, buffer.WrittenMemory));
     }
 
     /// <param name="body">may be reused once this completes</param>

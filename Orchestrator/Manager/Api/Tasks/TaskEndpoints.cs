@@ -22,6 +22,8 @@ internal sealed class TaskEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var state = ListsAllNamespaces(http, manager.Caller) ? manager.State.AllNamespaces : manager.State;
+        if (state.Scope is null)
+            ErrorOutputFilter.RequireAllNamespaces(http);
         var mapper = new TaskMapper(state) { Caller = manager.Caller };
         var drains = ListFilters.Unchecked(http)["node"].Count == 0
             ? null

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Orchestrator.Core.Security;
 using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
@@ -40,7 +41,7 @@ internal static class SlackMessage
     {
         var attributes = entry.Type == EventMapper.Daemon
             ? EventMapper.Gap(entry.At).Actor.Attributes
-            : entry.Attributes;
+            : ErrorOutput.Hide(entry.Attributes);
         string[] lines =
         [
             $"{entry.Type} {entry.Action}: {entry.Attributes.GetValueOrDefault("name", entry.Subject)}",

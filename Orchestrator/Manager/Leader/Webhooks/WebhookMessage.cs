@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orchestrator.Core.Security;
 using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
@@ -12,6 +13,7 @@ internal sealed record WebhookMessage(string Id, byte[] Body)
     public static WebhookMessage Of(ClusterEvent evt, ClusterId cluster, string? id = null)
     {
         var isGap = evt.Type == EventMapper.Daemon; // a notice that earlier events are no longer retained
+        evt = evt with { Attributes = ErrorOutput.Hide(evt.Attributes) }; // the receiver's readers are unknown
         id ??= isGap ? $"until-{evt.Cursor}" : $"{evt.Cursor}";
         return new WebhookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto
         {

@@ -62,6 +62,8 @@ internal sealed class StackStateEndpoints(ApiContext context)
             Namespace = current,
             Namespaces = [.. names.Where(manager.Caller.HasRoleIn).Select(ObjectsIn)],
         };
+        if (result.Namespaces.Any(ns => ns.Name != current))
+            ErrorOutputFilter.RequireAllNamespaces(http);
         if (result.Namespaces.Count > 0 || manager.Caller.Has(new(Verb.Read, "service")))
             result.Gateway = new() { HttpPort = gateway.HttpPort, HttpsPort = gateway.HttpsPort };
         return Respond.JsonAsync(http, result, DeploymentJson.Wire.ManifestStateDto);
