@@ -32,16 +32,7 @@ public static class MountSources
         return $"/{string.Join('/', parts)}";
     }
 
-    /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
-    public static bool MayContainData(string source) =>
-        !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
-
-    /// <summary>A volume's name, or a normalized path that may hold a service's own data.</summary>
-    public static bool IsData(string source) => MayContainData(source) && !IsSystemPath(source);
-
-    /// <summary>Whether a normalized path is a system path, which every host has.</summary>
-    public static bool IsSystemPath(string source) =>
-        SystemDirectories.Contains(source) || source.Split('/') is ["", "dev" or "proc" or "sys" or "run", ..];
+    public static bool IsSystemDirectory(string path) => SystemDirectories.Contains(path);
 
     /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
     public static bool Overlap(string path, string other) =>

@@ -32,7 +32,7 @@ internal sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, 
 
     /// <summary>Removable disks are mounted below a system path.</summary>
     private static bool IsSafeToCreate(string path) =>
-        !MountSources.IsData(path) && !MountSources.IsWithin(path, "/run/media");
+        !MountContents.IsData(path) && !MountSources.IsWithin(path, "/run/media");
 
     private bool IsRequested(Mount mount) =>
         mount is { Type: MountType.Bind, Source: ['/', ..], Bind: not { CreateMountpoint: true } }

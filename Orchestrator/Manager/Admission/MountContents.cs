@@ -8,7 +8,7 @@ internal static class MountContents
     public static MountContent Of(Mount mount)
     {
         var target = MountSources.Normalize(mount.Target);
-        if (MountPaths.HostPathOf(mount) is { } source && !MountSources.IsData(source))
+        if (MountPaths.HostPathOf(mount) is { } source && !IsData(source))
             return MountContent.System;
         if (MountTargets.IsConfiguration(target))
             return MountContent.Configuration;
@@ -18,4 +18,12 @@ internal static class MountContents
             return MountContent.LogsOrCache;
         return Path.HasExtension(target) ? MountContent.SingleFile : MountContent.Data;
     }
+
+    /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
+    public static bool MayContainData(string source) =>
+        !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
+
+    /// <summary>A volume's name, or a normalized path that not every host has.</summary>
+    public static bool IsData(string source) => MayContainData(source) && !MountSources.IsSystemDirectory(source)
+        && source.Split('/') is not ["", "dev" or "proc" or "sys" or "run", ..];
 }

@@ -40,8 +40,6 @@ internal static class StatusDecision
 
     private static TaskStatus StatusToStore(StateSnapshot state, ServiceTask task, TaskStatus reported)
     {
-        if (reported.Error.Length > 0)
-            reported = reported with { Error = QuotedCommands.Hide(reported.Error, state.SpecOf(task).Template) };
         if (!reported.Facts.IsEmpty || task.Status.Claim is not null || !task.Status.Volumes.IsEmpty)
             reported = CreatedContainers.Resolve(reported, task.Status, state.SpecOf(task).Template);
         var status = StatusSanitizer.Sanitize(reported);

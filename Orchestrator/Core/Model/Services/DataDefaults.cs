@@ -13,9 +13,6 @@ public static class DataDefaults
     public static bool ApplyTo(ServiceSpec spec) =>
         spec.Labels.GetValueOrDefault(LabelNames.Semantics) != Swarm && !spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
-    /// <summary>For the defaults that would move the tasks of a stored service.</summary>
-    public static bool ApplyToNew(ServiceSpec spec) => spec.HasSafeDefaults && ApplyTo(spec);
-
     /// <returns>an error if the label has another value; otherwise null</returns>
     public static string? Validate(ServiceSpec spec) =>
         spec.Labels.GetValueOrDefault(LabelNames.Semantics) is null or Swarm

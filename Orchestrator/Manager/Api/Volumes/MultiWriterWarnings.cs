@@ -99,7 +99,7 @@ internal static class MultiWriterWarnings
         && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BindPathOf(mount.Volume?.Driver) is null;
 
     /// <summary>A source that is templated with the task's ID or name gives each task its own data.</summary>
-    private static bool IsSharedData(Mount mount) => MountSources.MayContainData(mount.Source)
+    private static bool IsSharedData(Mount mount) => MountContents.MayContainData(mount.Source)
         && !mount.Source.Contains(".Task.ID", StringComparison.Ordinal)
         && !mount.Source.Contains(".Task.Name", StringComparison.Ordinal);
 }

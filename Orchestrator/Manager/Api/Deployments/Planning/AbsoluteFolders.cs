@@ -1,6 +1,7 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Admission;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
@@ -37,7 +38,7 @@ internal static class AbsoluteFolders
         from mount in change.Desired.Mounts()
         where mount is { Type: "bind", Source: not null } && !changes.IsProjectPath(mount.Source)
         let path = MountSources.Normalize(mount.Source!)
-        where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
+        where MountContents.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
         select new BindMount(path, change, mount)).ToList();
 
     private static bool HasSeveralPods(ServiceSpecDto spec) =>

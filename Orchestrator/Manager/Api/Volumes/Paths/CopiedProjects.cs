@@ -26,7 +26,7 @@ internal static class CopiedProjects
             join mount in WritableBinds(next) on old.Target equals mount.Target
             let paths = (Old: MountSources.Normalize(old.Source), New: MountSources.Normalize(mount.Source))
             where paths.Old != paths.New && Path.GetFileName(paths.Old) == Path.GetFileName(paths.New)
-                && MountSources.IsData(paths.Old)
+                && MountContents.IsData(paths.Old)
                 && (UserAgents.IsDocker(manager.UserAgent) || HaveOneName(manager.State, stored, paths.Old, paths.New))
             select paths;
         foreach (var (old, copy) in switches)
@@ -52,7 +52,7 @@ internal static class CopiedProjects
         if (state.ActiveTasksOf(stored.Id).FirstOrDefault(
                 task => task.Status is { State: TaskState.Running, Container.Pid: > 0 }) is not { } running)
             return;
-        var kept = state.SpecOf(running).Template.Container.Mounts.Where(old => MountSources.IsData(old.Source)
+        var kept = state.SpecOf(running).Template.Container.Mounts.Where(old => MountContents.IsData(old.Source)
             && WritableBinds(next).Any(mount => (mount.Source, mount.Target) == (old.Source, old.Target)));
         foreach (var mount in kept)
         {

@@ -136,7 +136,7 @@ internal sealed class ProjectBinder(
 
     private IEnumerable<Node> NodesWithUnboundData(ProjectService service) =>
         HostMount.AllOf(state.ServiceNamed(service.Spec.Name)?.Spec ?? service.Spec)
-            .Any(mount => !mount.Mount.ReadOnly && MountSources.MayContainData(mount.Source))
+            .Any(mount => !mount.Mount.ReadOnly && MountContents.MayContainData(mount.Source))
         && !_stored[service.Spec.Name].Any(copy => copy.IsCreated)
             ? PlacementRecords.NodesOf(state, service.Spec)
             : [];
