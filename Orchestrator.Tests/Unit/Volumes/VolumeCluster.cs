@@ -27,6 +27,9 @@ internal sealed class VolumeCluster
     /// <summary>What a node finds in a container that it has created.</summary>
     public Func<ContainerSpec, ContainerFacts?> FactsOf { get; set; } = _ => null;
 
+    /// <summary>For tests that need a certain claim, whatever facts lead to it.</summary>
+    public Func<ContainerSpec, WriterClaim?> ClaimOf { get; set; } = _ => null;
+
     /// <summary>What a node reports about a task that enters the state.</summary>
     public Func<ServiceTask, TaskState, ImmutableArray<ImageVolume>> ImageVolumesOf { get; set; } = (_, _) => [];
 
@@ -145,7 +148,8 @@ internal sealed class VolumeCluster
         {
             State = state, Timestamp = Plane.Now, Container = state == TaskState.Rejected ? null : new(), Volumes = ImageVolumesOf(task, state),
         };
-        status = status with { Facts = FactsOf(State.SpecOf(task).Template.Container) is { } facts ? [facts] : [] };
+        var container = State.SpecOf(task).Template.Container;
+        status = status with { Facts = FactsOf(container) is { } facts ? [facts] : [], Claim = ClaimOf(container) };
         Plane.Apply([.. StatusDecision.Decide(State, [new(task.NodeId!.Value, new() { TaskId = task.Id, Status = status })], Plane.Now)]);
     }
 

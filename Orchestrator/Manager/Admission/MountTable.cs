@@ -232,7 +232,7 @@ internal sealed class MountTable(
         {
             Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db"),
         };
-        var mountsData = DataDirectory.Of(container, DatabaseKind.Postgres) is not null;
+        var mountsData = DataDirectories.Of(container, DatabaseKind.Postgres) is not null;
         var env = container.Env
             .RemoveAll(entry => !mountsData || !entry.StartsWith("PGDATA=", StringComparison.Ordinal));
         return DatabaseServers.KindOf(container with { Env = env }) != DatabaseKind.None;

@@ -20,7 +20,8 @@ internal static class MountValuesMapper
                 yield return Item(upload.UploadTarget(), [("backing", "upload", "a read-only project path")]);
         var reported = state.ActiveTasksOf(service.Id).Where(task => task.Revision == service.TemplateRevision)
             .SelectMany(task => task.Status.Volumes).Select(volume => volume.OwnerIn(spec.Name, slot: 0))
-            .Where(owner => KeptVolumes.IsUncovered(spec.Template, owner));
+            .Where(owner => KeptVolumes.ContainerOf(spec.Template, owner) is { } container
+                && ImageVolumes.MountAt(container, owner.Path) is null);
         foreach (var owner in kept.Concat(reported).DistinctBy(owner => (owner.Container, owner.Path)))
         {
             var values = EffectiveValues.OfUnnamed(state, service, owner.Container, owner.Path);

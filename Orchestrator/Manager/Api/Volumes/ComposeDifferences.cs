@@ -2,6 +2,7 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
