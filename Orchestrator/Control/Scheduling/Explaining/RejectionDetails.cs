@@ -122,12 +122,14 @@ public static class RejectionDetails
             $"publish a larger range, or {stopAdvice}");
     }
 
-    /// <summary>The port is free once the service's own stopping tasks have ended.</summary>
+    /// <summary>The port is free once the service's own stopping and outdated tasks have ended.</summary>
     private static bool IsHeldByPredecessor(TaskGroupContext group, Candidate candidate, HostPort port)
     {
         var state = group.Networks.State.AllNamespaces;
+        var stopsFirst = group.Request.Spec.Update?.Order != UpdateOrder.StartFirst;
         return state.TasksOf(group.Request.Service).Values
-            .Where(task => task.NodeId == candidate.Node.Id && ReservationTable.IsStopping(task))
+            .Where(task => task.NodeId == candidate.Node.Id && task.Status.State.HoldsResources())
+            .Where(task => ReservationTable.IsStopping(task) || (stopsFirst && task.Revision != group.Request.Revision))
             .Aggregate(candidate.Allocated, (rest, task) => rest.WithTask(state.SpecOf(task), task, -1)).IsFree(port);
     }
 

@@ -10,7 +10,6 @@ using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Upgrades;
-using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
 using Orchestrator.Manager.Problems;
 
