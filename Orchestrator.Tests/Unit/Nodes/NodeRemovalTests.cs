@@ -27,7 +27,7 @@ internal sealed class NodeRemovalTests
         Assert.That(lines, Has.Length.EqualTo(2));
         Assert.That(lines[0], Does.Contain("volume shop_data stays on node b. shop_db.1 will wait until the host joins again"));
         Assert.That(lines[1], Does.Contain("path /srv/shop/conf is on node b"));
-        Assert.That((_shop.NodesOf("db"), _shop.Cluster.Copies.Single()), Is.EqualTo(("", "shop_data b")));
+        Assert.That((_shop.NodesOf("db"), _shop.Cluster.Copies.Count(copy => copy == "shop_data b")), Is.EqualTo(("", 1)));
     }
 
     [Test]
@@ -50,7 +50,7 @@ internal sealed class NodeRemovalTests
     {
         Assert.That(VolumesFor(Caller.Local), Is.EqualTo(["shop_data"]));
         Assert.That(VolumesFor(new Caller("ann", [new Grant(AccessRole.Admin, "blue")])), Is.Empty);
-        _shop.Cluster.Plane.Apply(Change.Update(_shop.Cluster.State.Volumes.Values.Single() with { IsStale = true }));
+        _shop.Cluster.Plane.Apply(Change.Update(_shop.Cluster.State.Volumes.Values.Single(copy => copy.HostPath is null) with { IsStale = true }));
         Assert.That(VolumesFor(Caller.Local), Is.Empty);
 
         IReadOnlyList<string> VolumesFor(Caller caller) => NodeRemoval.Check(_shop.Cluster.State, _shop.Cluster.State.Nodes["b"], caller).Volumes;

@@ -79,11 +79,12 @@ public sealed class ResolvedDefaultsTests
              {Grace}
              --health-start-period: 30m0s (the image is named redis)
              --single-writer: all writable mounts, only within a replica (the image is named redis)
+             mount /data: backing=managed scope=shared writers=one on-loss=wait (backing, scope, on-loss: a named volume; writers: a database)
 
             """));
         Assert.That((await _shop.RunAsync("service update --dry-run --env-add A=1 db")).Out, Does.Contain($"Default {Grace}"));
         await _shop.SucceedAsync("service update -d --stop-grace-period 1m --health-start-period 1m --single-writer none db");
-        Assert.That((await _shop.RunAsync("service inspect --pretty db")).Out, Does.Not.Contain("Defaults"));
+        Assert.That((await _shop.RunAsync("service inspect --pretty db")).Out, Does.Contain("Defaults:\n mount /data: backing=managed scope=shared writers=many").And.Contain("writers: stated"));
     }
 
     [Test]

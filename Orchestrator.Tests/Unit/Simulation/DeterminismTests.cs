@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "d935287d0e2be45e376be9ce7887e9258c3d16567cb06acfc302a6458855a88b";
+    private const string Fingerprint = "0814cd98811cd72f809b218acfd92a9777745d5b32541740c047daa8dae0aa67";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

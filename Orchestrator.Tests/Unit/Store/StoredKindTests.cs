@@ -71,6 +71,8 @@ public sealed class StoredKindTests
         var value = (IStoreObject)new SampleValue().Make(type);
         if (value is Cluster cluster) // its only event
             value = cluster with { Spec = cluster.Spec with { Labels = StringMap.Empty.Add("swarmnet.volume-failover", "true") } };
+        if (value is Volume volume) // a host path has no events
+            value = volume with { HostPath = null };
         if (value is not ServiceTask task)
             return (store, value);
         Apply(store, Change.Create(SampleValue.Of<ServiceRevision>() with { ServiceId = task.ServiceId, Number = task.Revision }));

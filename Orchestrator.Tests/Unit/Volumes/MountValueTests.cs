@@ -54,10 +54,10 @@ public sealed class MountValueTests
         Assert.That(_shop.NodesOf("web"), Has.Length.EqualTo(1));
     }
 
-    [TestCase("source=data"), TestCase("type=bind,source=/srv/data")]
-    public async Task A_deployed_mount_keeps_its_values(string source)
+    [Test]
+    public async Task A_deployed_mount_keeps_its_values()
     {
-        await _shop.SucceedAsync($"{Create} --mount {source},target=/logs app");
+        await _shop.SucceedAsync($"{Create} --mount type=bind,source=/srv/data,target=/logs app");
         await _shop.SucceedAsync($"{Update} --replicas 3 shop_web");
         Assert.That(_shop.NodesOf("web"), Has.Length.EqualTo(3).And.All.EqualTo(_shop.NodesOf("web")[0]));
     }

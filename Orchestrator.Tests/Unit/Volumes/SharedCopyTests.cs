@@ -127,9 +127,9 @@ public sealed class SharedCopyTests
     public async Task Logs_and_caches_spread_when_they_are_scaled_up_unless_one_replica_reads_them(
         [Values("/var/cache/app", "/app/logs")] string target, [Values] bool hasReader)
     {
-        await _shop.SucceedAsync($"{Create} shop_web --replicas 1 --mount src=files,dst={target} app");
+        await _shop.SucceedAsync($"service create -d --no-resolve-image --name shop_web --mount src=files,dst={target} app");
         if (hasReader)
-            await _shop.SucceedAsync($"{Create} shop_shipper --replicas 1 --mount src=files,dst=/in,ro app");
+            await _shop.SucceedAsync($"service create -d --no-resolve-image --name shop_shipper --mount src=files,dst=/in,ro app");
         await _shop.SucceedAsync("service scale -d shop_web=3");
         Assert.That(Nodes.Distinct().Count(), Is.EqualTo(hasReader ? 1 : 3));
     }

@@ -6,6 +6,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Tests.Unit.Kubernetes;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -135,14 +136,20 @@ public sealed class SingleWriterTests
         Assert.That(said.Contains("replaces the default claim", StringComparison.Ordinal), Is.EqualTo(warns), said);
     }
 
-    [TestCase($"{Claimed} store", 4, true), TestCase($"{Data} postgres", 1, true), TestCase($"{Data} postgres", 4, false)]
-    public async Task A_command_just_after_a_restart_waits_only_for_a_crash_loop_under_a_default_claim(string service, int failures, bool isReadOnly)
+    [TestCase($"{Claimed} store", 4, true), TestCase($"{Data} postgres", 1, false), TestCase($"{Data} postgres", 4, true)]
+    public async Task A_command_just_after_a_restart_is_read_only_unless_the_crash_loop_continues(string service, int failures, bool awaitsCrash)
     {
         await CreateAsync("db", service);
         var restart = new RestartRecord { Replaces = new("crashed"), NotBefore = Cluster.Plane.Now, Failures = failures };
         Cluster.Plane.Apply(Change.Update(Writers.Single() with { Restart = restart, RunningSince = Cluster.Plane.Now }));
         var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now);
-        Assert.That(plan.Spec.Template.Container.Mounts.Single().ReadOnly, Is.EqualTo(isReadOnly));
+        Assert.That((plan.Spec.Template.Container.Mounts.Single().ReadOnly, plan.CrashingWriters.Length), Is.EqualTo((true, awaitsCrash ? 1 : 0)));
+        if (!awaitsCrash)
+            return;
+
+        var job = OneOffJob.PlanAsync(_shop.Host.Context.Manager!, "db", new("a"), null, CancellationToken.None);
+        Cluster.Plane.Report(Writers.Single(), TaskState.Failed, "task: non-zero exit (1)");
+        Assert.That((await job).Warning, Does.Contain("starts no task until this command ends"));
     }
 
     [Test]

@@ -14,7 +14,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     private const string DetachedLifetime = "168h";
 
     /// <summary>After several failures, a task that has run for less time may still be in a crash loop.</summary>
-    private static readonly TimeSpan MinUptime = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan MinUptime = TimeSpan.FromSeconds(10);
 
     private static readonly ServiceOption[] KeptOptions =
     [
@@ -62,6 +62,10 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return this with { Spec = Spec with { Labels = labels, Template = template } };
     }
 
+    /// <summary>The writers that will probably crash within <see cref="MinUptime"/>. The command may be meant to repair
+    /// their data, and a plan after their end lets it write.</summary>
+    public ImmutableArray<TaskId> CrashingWriters { get; private init; } = [];
+
     /// <summary>The mounts that no other task may write to when the command begins.</summary>
     private ImmutableArray<Mount> OwnMounts { get; init; } = [];
 
@@ -80,8 +84,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         var shared = (
             from mount in data
             from task in WriterGate.WritersOf(state, spec.Namespace, mount)
-            // The command may be meant to repair the data of a crashing service. A stated claim needs no such guess.
-            where IsOutOfCrashLoop(task, now) || WriterClaims.Of(state, task).Any(claim => claim.IsDeclared)
             select (Mount: mount, Writer: task)).ToList();
         var claims = WriterClaims.Of(state, source);
         if (shared.Count == 0)
@@ -96,7 +98,13 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
                 spec, unsafeToShare.ConvertAll(use => use.Mount), unsafeToShare.Select(use => state.SpecOf(use.Writer)))
             : new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
                 + $"as service {writers}");
-        return plan with { OwnMounts = [.. claimed.Except(shared.Select(use => use.Mount))] };
+        return plan with
+        {
+            OwnMounts = [.. claimed.Except(shared.Select(use => use.Mount))],
+            CrashingWriters = shared.TrueForAll(use => IsInCrashLoop(use.Writer, now))
+                ? [.. shared.Select(use => use.Writer.Id)]
+                : [],
+        };
     }
 
     private static OneOffPlan AsReadOnly(ServiceSpec spec, List<Mount> readOnly, IEnumerable<ServiceSpec> users)
@@ -128,9 +136,9 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     private static string TargetsOf(IEnumerable<Mount> mounts) =>
         string.Join(", ", mounts.Select(mount => mount.Target).Distinct());
 
-    private static bool IsOutOfCrashLoop(ServiceTask task, DateTimeOffset now) =>
-        task is { Restart: null or { Failures: 0 } } or { Restart.Failures: 1, RunningSince: not null }
-        || now - task.RunningSince >= MinUptime;
+    private static bool IsInCrashLoop(ServiceTask task, DateTimeOffset now) =>
+        task is { Restart.Failures: > 0, RunningSince: null }
+        || (task.Restart?.Failures > 1 && now - task.RunningSince < MinUptime);
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)
     {

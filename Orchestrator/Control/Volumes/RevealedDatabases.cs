@@ -42,7 +42,8 @@ internal static class RevealedDatabases
         && (state.Node(node)?.Description.Volumes?.Find(copy.EngineName)?.Id ?? copy.Id) == copy.Id;
 
     private static bool IsSharedByDefault(StateSnapshot state, Service service, VolumeMount mount) =>
-        VolumeMounts.IsSharedByReplicas(service.Spec, mount.Mount) && ReplicaSharing.IsShared(state, service, mount.Mount)
+        VolumeMounts.IsSharedByReplicas(service.Spec, mount.Mount)
+        && ReplicaSharing.IsShared(state, service, mount.Mount)
         && EffectiveValues.Of(state, service, mount.Mount).ScopeRow != MountRow.Stated
         && new MountingServices(state, [.. state.Services.Values.Select(other => (other, other.Spec))])
             .Of(mount.Name).All(other => other.Id == service.Id);

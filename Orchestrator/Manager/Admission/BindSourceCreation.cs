@@ -52,8 +52,8 @@ internal sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, 
     private IEnumerable<Mount> DeployedMountsOf(string source) =>
         (stored?.Spec.Template.AllMounts() ?? []).Where(mount => mount.Source == source);
 
-    /// <summary>The mount is new, or it has kept a task from starting before it was listed. Only the records of a service
-    /// with safe defaults still show that it has had data once its task history has only rejections.</summary>
+    /// <summary>The mount is new, or it has kept a task from starting before it was listed. Only the records of a
+    /// service with safe defaults still show that it has had data once its task history has only rejections.</summary>
     private bool IsUndecided(string source)
     {
         if (stored is null || !DeployedMountsOf(source).Any())

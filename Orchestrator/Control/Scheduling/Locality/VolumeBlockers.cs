@@ -18,7 +18,8 @@ internal sealed class VolumeBlockers(StateSnapshot state, VolumeChangeSet change
             return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount)
-                && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task, mount)) is { } reason)
+                && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task, mount))
+                    is { } reason)
                 return Blocked(mount.Name, reason);
         return null;
 

@@ -10,7 +10,8 @@ namespace Orchestrator.Manager.Api.DryRuns;
 /// <summary>The tasks that must leave a node after its change, and whether another node can run them. Pure.</summary>
 internal static class DisplacedTasks
 {
-    public static IEnumerable<StackChangeDto> Of(StateSnapshot before, StateSnapshot after, NodeId id, DateTimeOffset now)
+    public static IEnumerable<StackChangeDto> Of(
+        StateSnapshot before, StateSnapshot after, NodeId id, DateTimeOffset now)
     {
         var node = after.Node(id);
         var losesAll = node is null or { Spec.Availability: Availability.Drain };

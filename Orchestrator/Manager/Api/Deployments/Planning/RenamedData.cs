@@ -52,7 +52,7 @@ internal static class RenamedData
 
     private static bool IsLongRunning(ServiceSpecDto spec) => !spec.IsJob() && spec.Mode?.Replicated?.Replicas != 0;
 
-    /// <summary>Writable mounts, except sockets, configuration, and sources that a template expands per service.</summary>
+    /// <summary>Writable mounts, except sockets, configuration, and sources that expand per service.</summary>
     private static IEnumerable<(string Source, string Target)> DataMountsOf(ServiceSpecDto spec) =>
         from mount in spec.Mounts()
         where mount is { ReadOnly: false, Source.Length: > 0 }

@@ -37,8 +37,8 @@ internal static class UnpinnedPaths
             if (UnpinnedPathOf(state, service) is not { } path || FirstTwoNodesOf(state, service.Id).Length > 1)
                 continue;
             var (spec, flag) = (service.Spec, Namespaces.Flag(service.Namespace));
-            yield return $"path {path} is not bound to node {host}, so service {PlacementRecords.KeyOf(spec)} will start "
-                + "elsewhere without its data, unless all nodes share the path. To make it wait for this node: "
+            yield return $"path {path} is not bound to node {host}, so service {PlacementRecords.KeyOf(spec)} will "
+                + "start elsewhere without its data, unless all nodes share the path. To make it wait for this node: "
                 + $"swarmnet service scale {spec.Name}=0{flag} && {PinCommand(spec, host, path)} && "
                 + $"swarmnet service scale -d {spec.Name}={state.ReplicasOf(service)}{flag}";
         }
@@ -54,7 +54,7 @@ internal static class UnpinnedPaths
         var unbound = HostMount.AllOf(spec).FirstOrDefault(mount => !mount.Mount.ReadOnly && mount.Source == mount.Path
             && EffectiveValues.Of(state, service, mount.Mount)
                 is { Backing: Backing.Host, Scope: MountScope.Node, ScopeRow: MountRow.Earlier });
-        // Version 0.7 has left a new service unbound only on purpose, as on a shared file system.
+        // A service with safe defaults is unbound only on purpose, as on a shared file system.
         if (unbound is null || spec.HasSafeDefaults || ReplicaSharing.NeedsSeveralNodes(spec)
             || state.DataOf(service).OfUnnamed("", "").BackingRow == MountRow.Swarm
             || state.ActiveTasksOf(service.Id).Any(task => VolumeFailover.IsPinnedByData(state, task)))
