@@ -77,7 +77,7 @@ public sealed class ExplicitSettingsProperties
         var state = cluster.State;
         foreach (var service in state.Services.Values.OrderBy(service => service.Spec.Name, StringComparer.Ordinal))
         {
-            var oneOff = OneOffPlan.For(state, service, null, "job", new("a"), cluster.Plane.Now);
+            var oneOff = OneOffPlan.For(state, service, null, "job", new("a"));
             var tasks = state.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal())
                 .Select(task => $"{task.Slot} r{task.Revision} {task.Desired} {task.Status.State} {Settings(cluster, task)}");
             yield return $"{service.Spec.Name} {service.UpdateStatus?.State}, {ServiceGroups.OthersOf(state, service).Length} peers, "

@@ -76,10 +76,10 @@ public sealed class ResolvedDefaultsTests
         await _shop.SucceedAsync($"{Create} --health-cmd ok redis");
         Assert.That((await _shop.RunAsync("service inspect --pretty db")).Out, Does.EndWith($"""
             Defaults:
+             mount /data: backing=managed scope=shared writers=one on-loss=wait (backing, scope, on-loss: a named volume; writers: a database)
              {Grace}
              --health-start-period: 30m0s (the image is named redis)
              --single-writer: all writable mounts, only within a replica (the image is named redis)
-             mount /data: backing=managed scope=shared writers=one on-loss=wait (backing, scope, on-loss: a named volume; writers: a database)
 
             """));
         Assert.That((await _shop.RunAsync("service update --dry-run --env-add A=1 db")).Out, Does.Contain($"Default {Grace}"));

@@ -162,7 +162,7 @@ public sealed class DetachedCommandTests
     {
         await CreateAsync("--replicas 0 --mount src=data,dst=/data postgres");
         var manager = _shop.Host.Context.Manager!;
-        await using var job = await OneOffJob.PlanAsync(manager, "shop_app", new NodeId("a"), new(["repair"], false), CancellationToken.None);
+        await using var job = OneOffJob.Plan(manager, "shop_app", new NodeId("a"), new(["repair"], false));
         await _shop.SucceedAsync("service scale -d shop_app=1");
 
         using var stop = new CancellationTokenSource();

@@ -77,7 +77,7 @@ public sealed class OneOffTests
     {
         await CreateAsync("--replicas 0 --mount src=data,dst=/data postgres");
         await StartJobAsync("shop_app");
-        var second = OneOffPlan.For(State, State.Service(_shop.IdOf("app"))!, null, "second", Manager, _shop.Cluster.Plane.Now);
+        var second = OneOffPlan.For(State, State.Service(_shop.IdOf("app"))!, null, "second", Manager);
         Assert.That(second.Spec.Template.Container.Mounts.Single().ReadOnly);
 
         await _shop.SucceedAsync("service rm shop_app");
@@ -125,7 +125,7 @@ public sealed class OneOffTests
     private async Task<(OneOffPlan Plan, Service Job)> StartJobAsync(string target)
     {
         var (source, model) = TaskTargets.FindService(State, target);
-        var plan = OneOffPlan.For(State, source, model, "job", Manager, _shop.Cluster.Plane.Now);
+        var plan = OneOffPlan.For(State, source, model, "job", Manager);
         Context.OneOffs.Open("job");
         var (id, _) = await ServiceWrites.CreateAsync(Context, plan.Spec, "", CancellationToken.None);
         _shop.Cluster.Run();

@@ -321,6 +321,17 @@ internal sealed class ImageVolumeTests
             refusal is null ? Throws.Nothing : Throws.Exception.Message.Contains(refusal).And.Message.Contains("--storage /data:backing=managed"));
     }
 
+    [Test]
+    public async Task No_node_is_asked_about_an_image_that_the_cluster_does_not_allow()
+    {
+        CreateAndWrite();
+        Cluster.Plane.Apply(Change.Create(Serialization.SampleValue.Of<AccessSettings>() with { AllowedRegistries = ["registry.test"] }));
+        var old = State.Service(_app)!;
+
+        await Assert.ThatAsync(() => CheckImageAsync(old with { Spec = WithImage(old.Spec, "app:2") }, hasOtherFiles: true),
+            Throws.Exception.Message.Contains("not from an allowed registry"));
+    }
+
     [TestCase("database"), TestCase("managed"), TestCase("none"), TestCase("unnamed")]
     public async Task A_database_or_a_stated_choice_accepts_any_image(string choice)
     {

@@ -6,7 +6,6 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
-using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Tests.Unit.Kubernetes;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -136,20 +135,14 @@ public sealed class SingleWriterTests
         Assert.That(said.Contains("replaces the default claim", StringComparison.Ordinal), Is.EqualTo(warns), said);
     }
 
-    [TestCase($"{Claimed} store", 4, true), TestCase($"{Data} postgres", 1, false), TestCase($"{Data} postgres", 4, true)]
-    public async Task A_command_just_after_a_restart_is_read_only_unless_the_crash_loop_continues(string service, int failures, bool awaitsCrash)
+    [TestCase($"{Claimed} store", 4), TestCase($"{Data} postgres", 1), TestCase($"{Data} postgres", 4)]
+    public async Task A_command_just_after_a_restart_gets_the_data_read_only(string service, int failures)
     {
         await CreateAsync("db", service);
         var restart = new RestartRecord { Replaces = new("crashed"), NotBefore = Cluster.Plane.Now, Failures = failures };
         Cluster.Plane.Apply(Change.Update(Writers.Single() with { Restart = restart, RunningSince = Cluster.Plane.Now }));
-        var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now);
-        Assert.That((plan.Spec.Template.Container.Mounts.Single().ReadOnly, plan.CrashingWriters.Length), Is.EqualTo((true, awaitsCrash ? 1 : 0)));
-        if (!awaitsCrash)
-            return;
-
-        var job = OneOffJob.PlanAsync(_shop.Host.Context.Manager!, "db", new("a"), null, CancellationToken.None);
-        Cluster.Plane.Report(Writers.Single(), TaskState.Failed, "task: non-zero exit (1)");
-        Assert.That((await job).Warning, Does.Contain("starts no task until this command ends"));
+        var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"));
+        Assert.That(plan.Spec.Template.Container.Mounts.Single().ReadOnly);
     }
 
     [Test]
@@ -157,7 +150,7 @@ public sealed class SingleWriterTests
     {
         await CreateAsync("db", $"{Claimed} store");
         await CreateAsync("dump", $"{Data} tar");
-        Assert.That(OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now).Warning,
+        Assert.That(OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a")).Warning,
             Does.EndWith("swarmnet service scale db=0 dump=0"));
     }
 
@@ -194,7 +187,7 @@ public sealed class SingleWriterTests
         const string Out = "--mount src=out,dst=/out";
         await CreateAsync("db", $"{Claimed} {Out} store");
         await CreateAsync("helper", $"--replicas 0 {Data} {Out} tar");
-        var plan = OneOffPlan.For(State, State.ServiceNamed(source)!, null, "job", new("a"), Cluster.Plane.Now);
+        var plan = OneOffPlan.For(State, State.ServiceNamed(source)!, null, "job", new("a"));
         var (id, _) = await ServiceWrites.CreateAsync(_shop.Host.Context.Manager!, plan.Spec, "", CancellationToken.None);
         Cluster.Run();
         Assert.That(plan.Spec.Template.Container.Mounts.Select(mount => mount.ReadOnly), Is.EqualTo([true, false]));
@@ -208,7 +201,7 @@ public sealed class SingleWriterTests
         const string Out = "--mount src=out,dst=/out";
         await CreateAsync("web", $"{Out} web");
         await CreateAsync("db", $"--replicas 0 {Claimed} {Out} store");
-        var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now);
+        var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"));
         await ServiceWrites.CreateAsync(_shop.Host.Context.Manager!, plan.Spec, "", CancellationToken.None);
         Cluster.Run();
         await _shop.SucceedAsync("service scale -d db=1");

@@ -13,9 +13,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     /// <summary>How long the exit code of a detached command can be read.</summary>
     private const string DetachedLifetime = "168h";
 
-    /// <summary>After several failures, a task that has run for less time may still be in a crash loop.</summary>
-    public static readonly TimeSpan MinUptime = TimeSpan.FromSeconds(10);
-
     private static readonly ServiceOption[] KeptOptions =
     [
         ServiceOptions.NetworkFrom, ServiceOptions.VolumesFrom, ServiceOptions.Pull, ServiceOptions.DockerSocket,
@@ -29,7 +26,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 
     /// <param name="sourceTask">the task whose slot and node are used; null if the service has none</param>
     public static OneOffPlan For(
-        StateSnapshot state, Service source, ServiceTask? sourceTask, string name, NodeId manager, DateTimeOffset now)
+        StateSnapshot state, Service source, ServiceTask? sourceTask, string name, NodeId manager)
     {
         var (original, template) = (source.Spec, source.Spec.Template);
         var spec = new ServiceSpec
@@ -47,7 +44,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
                 Placement = PlacementOf(state, source, sourceTask),
             },
         };
-        return WithSharedData(state, spec, source, now);
+        return WithSharedData(state, spec, source);
     }
 
     /// <summary>Makes the job's task run the command itself, so that it needs neither a client nor a manager.</summary>
@@ -62,10 +59,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return this with { Spec = Spec with { Labels = labels, Template = template } };
     }
 
-    /// <summary>The writers that will probably crash within <see cref="MinUptime"/>. The command may be meant to repair
-    /// their data, and a plan after their end lets it write.</summary>
-    public ImmutableArray<TaskId> CrashingWriters { get; private init; } = [];
-
     /// <summary>The mounts that no other task may write to when the command begins.</summary>
     private ImmutableArray<Mount> OwnMounts { get; init; } = [];
 
@@ -76,7 +69,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 
     /// <summary>If no task writes to the job's data, the job locks it. Data that a task writes to is mounted read-only
     /// if either side claims it or that task is exclusive, and otherwise only causes a warning.</summary>
-    private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
+    private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source)
     {
         var data = state.DataOf(source).DataOf(spec.Template).ToList();
         if (data.Count == 0)
@@ -98,13 +91,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
                 spec, unsafeToShare.ConvertAll(use => use.Mount), unsafeToShare.Select(use => state.SpecOf(use.Writer)))
             : new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
                 + $"as service {writers}");
-        return plan with
-        {
-            OwnMounts = [.. claimed.Except(shared.Select(use => use.Mount))],
-            CrashingWriters = shared.TrueForAll(use => IsInCrashLoop(use.Writer, now))
-                ? [.. shared.Select(use => use.Writer.Id)]
-                : [],
-        };
+        return plan with { OwnMounts = [.. claimed.Except(shared.Select(use => use.Mount))] };
     }
 
     private static OneOffPlan AsReadOnly(ServiceSpec spec, List<Mount> readOnly, IEnumerable<ServiceSpec> users)
@@ -135,10 +122,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 
     private static string TargetsOf(IEnumerable<Mount> mounts) =>
         string.Join(", ", mounts.Select(mount => mount.Target).Distinct());
-
-    private static bool IsInCrashLoop(ServiceTask task, DateTimeOffset now) =>
-        task is { Restart.Failures: > 0, RunningSince: null }
-        || (task.Restart?.Failures > 1 && now - task.RunningSince < MinUptime);
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)
     {

@@ -23,20 +23,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
     /// <param name="target">see <see cref="TaskTargets.Find"/></param>
     /// <param name="detached">null for a job that waits for the command of a session</param>
     /// <exception cref="ApiException">there is no such service, or the caller may not copy it</exception>
-    public static async Task<OneOffJob> PlanAsync(
-        ManagerContext manager, string target, NodeId self, OneOffCommand? detached, CancellationToken ct)
-    {
-        var (source, plan) = Plan(manager, target, self, detached);
-        if (!plan.CrashingWriters.IsEmpty && await manager.WaitUntilAsync(HaveEnded, OneOffPlan.MinUptime, ct))
-            (source, plan) = Plan(manager, target, self, detached);
-        return new(manager, source, plan);
-
-        bool HaveEnded(StateSnapshot state) =>
-            plan.CrashingWriters.All(id => state.Task(id) is not { Status.State: <= TaskState.Running });
-    }
-
-    private static (Service, OneOffPlan) Plan(
-        ManagerContext manager, string target, NodeId self, OneOffCommand? detached)
+    public static OneOffJob Plan(ManagerContext manager, string target, NodeId self, OneOffCommand? detached = null)
     {
         var state = manager.State;
         var (source, task) = TaskTargets.FindService(state, target);
@@ -46,8 +33,8 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         var name = OneOffNames.JobOf(source.Spec.Name, manager.Ids.Next());
         try
         {
-            var plan = OneOffPlan.For(state, source, task, name, self, manager.Time.GetUtcNow());
-            return (source, detached is null ? plan : plan.Detach(source.Spec, detached));
+            var plan = OneOffPlan.For(state, source, task, name, self);
+            return new(manager, source, detached is null ? plan : plan.Detach(source.Spec, detached));
         }
         catch (TemplateException e)
         {

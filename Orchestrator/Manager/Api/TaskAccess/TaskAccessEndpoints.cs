@@ -70,7 +70,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
     private async Task ServeInNewTaskAsync(HttpContext http)
     {
         var (manager, target, ct) = (RequireManager(http), http.RouteText("id"), http.RequestAborted);
-        await using var job = await OneOffJob.PlanAsync(manager, target, context.Node.Status.NodeId!.Value, null, ct);
+        await using var job = OneOffJob.Plan(manager, target, context.Node.Status.NodeId!.Value);
         if (!http.WebSockets.IsWebSocketRequest)
         {
             await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
@@ -95,8 +95,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         var manager = RequireManager(http);
         var command =
             TaskAccessRequests.Detached(await RequestBody.ReadAsync(http, TaskAccessJson.Wire.ExecRequestDto));
-        await using var job = await OneOffJob.PlanAsync(
-            manager, http.RouteText("id"), context.Node.Status.NodeId!.Value, command, http.RequestAborted);
+        await using var job = OneOffJob.Plan(manager, http.RouteText("id"), context.Node.Status.NodeId!.Value, command);
         var started = await job.StartDetachedAsync(http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created, started, TaskAccessJson.Wire.DetachedCommandDto);
     }

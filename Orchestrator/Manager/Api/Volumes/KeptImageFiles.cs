@@ -8,6 +8,7 @@ using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Upgrades;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
@@ -59,6 +60,7 @@ internal static class KeptImageFiles
         var isUnpushed = !manager.IsSubmission && manager.BuiltImages?.Contains(image) == true;
         if (isUnpushed || (hasKnownName && ImageName.IsImmutable(image)))
             return null;
+        ImagePolicy.Admit(manager, state, [Change.Update(next)]); // before the node pulls or reads the image
         var report = await QueryAsync(manager, next, copy, ct);
         if (!(report?.HasOtherFiles ?? (owner.HasImageFiles && !hasKnownName)))
             return null;
