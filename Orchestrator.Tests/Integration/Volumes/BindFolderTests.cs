@@ -44,6 +44,15 @@ internal sealed class BindFolderTests
     }
 
     [Test]
+    public async Task A_new_release_folder_is_used_if_nothing_has_changed_the_old_one([Values] bool usesDocker)
+    {
+        await using var shop = await Checkouts.StartAsync(isWritten: false);
+        shop.Write("second", "pg/wal/1", "conf/1");
+        (await (usesDocker ? shop.DeployWithDockerAsync("second") : shop.DeployAsync("second"))).Succeeded();
+        Assert.That(await shop.SourcesAsync(), Is.EqualTo("second/pg second/conf second/pg/wal"));
+    }
+
+    [Test]
     public async Task A_moved_project_uses_its_new_folder([Values] bool leavesLink)
     {
         await using var shop = await Checkouts.StartAsync();

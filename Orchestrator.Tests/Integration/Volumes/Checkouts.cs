@@ -6,7 +6,7 @@ internal sealed class Checkouts(DaemonProcess daemon, string data) : IAsyncDispo
     public string Root => daemon.Scratch;
 
     /// <param name="data">the project path that the service writes to</param>
-    public static async Task<Checkouts> StartAsync(string data = "./pg", bool isBound = true)
+    public static async Task<Checkouts> StartAsync(string data = "./pg", bool isBound = true, bool isWritten = true)
     {
         var daemon = await DaemonProcess.StartAsync();
         await daemon.InitAsync();
@@ -16,6 +16,8 @@ internal sealed class Checkouts(DaemonProcess daemon, string data) : IAsyncDispo
         var node = (await daemon.SwarmnetAsync("node", "ls", "-q")).Succeeded();
         if (isBound)
             (await daemon.SwarmnetAsync("volume", "reset", "--node", node, $"{shop.Root}/first")).Succeeded();
+        if (isWritten) // as a task would
+            shop.Write("first", "pg/wal/2");
         return shop;
     }
 

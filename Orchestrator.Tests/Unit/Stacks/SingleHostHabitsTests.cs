@@ -10,8 +10,9 @@ public sealed class SingleHostHabitsTests
 
     [TestCase("a: {image: a, network_mode: host}, b: {image: b, ports: ['127.0.0.1:80:80']}", "only on the same node", true)]
     [TestCase($"a: {{image: a, network_mode: host, {Pinned}}}, b: {{image: b, ports: ['127.0.0.1:80:80'], {Pinned}}}", "only on the same node", false)]
-    [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock']}", "attachable: true", true)]
-    [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}", "attachable: true", false)]
+    [TestCase("a: {image: a, environment: [NETWORK=shop_default], volumes: ['/var/run/docker.sock:/var/run/docker.sock']}", "attachable: true", true)]
+    [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock']}", "attachable: true", false)]
+    [TestCase("a: {image: a, environment: [NETWORK=shop_default], volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}", "attachable: true", false)]
     public void A_file_that_needs_one_host_gets_a_warning(string services, string warning, bool isExpected)
     {
         var plan = StackPlanner.Plan(new ComposeInput

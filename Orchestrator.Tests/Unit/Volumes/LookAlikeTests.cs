@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -36,11 +37,12 @@ public sealed class LookAlikeTests
         [
             .. from words in lines.Select(line => line.Split(' '))
                where words is ["volume", _, _] && shop.Cluster.State.SpecOf(task).Name == $"shop_{words[1]}"
+                   && shop.Cluster.State.DataOf(task).OfUnnamed("", words[2]).BackingRow != MountRow.Temporary
                select new ImageVolume { Path = words[2], EngineName = $"{StableHash.Of(task.Key):x64}" },
         ];
         var output = await shop.SucceedAsync("stack deploy -d --resolve-image never shop", string.Join('\n', compose));
         var state = shop.Cluster.State;
-        List<string> result = [.. output.Split('\n').Where(line => line.StartsWith("Warning", StringComparison.Ordinal))];
+        List<string> result = [.. output.Split('\n').Where(line => line.Contains("warning", StringComparison.OrdinalIgnoreCase))];
         foreach (var service in state.Services.Values.OrderBy(service => service.Spec.Name))
         {
             var nodes = shop.Cluster.NodesOf(service.Id);

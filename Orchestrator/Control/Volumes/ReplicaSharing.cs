@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Scheduling.Affinities;
 
 namespace Orchestrator.Control.Volumes;
 

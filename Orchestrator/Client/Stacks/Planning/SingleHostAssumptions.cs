@@ -25,17 +25,19 @@ internal static class SingleHostAssumptions
         var unattachable = networks.Where(network => network.Spec is { Attachable: false })
             .Select(network => network.Name).ToList();
         foreach (var service in services
-            .Where(service => MayStartContainers(service) && IsOnlyOn(service, unattachable)))
+            .Where(service => MayStartContainers(service) && unattachable.Exists(name => Mentions(service, name))))
             problems.Warning(service.Source, $"services.{service.Key}", "containers that it starts through Docker's "
-                + "socket cannot join its networks: if they must, give a new network attachable: true");
+                + "socket cannot join the network that it names: give a new network attachable: true");
     }
 
     private static bool MayStartContainers(PlannedService service) =>
         (service.Spec.TaskTemplate!.ContainerSpec!.Mounts ?? [])
         .Any(mount => mount is { ReadOnly: false, Source: "/var/run/docker.sock" or "/run/docker.sock" });
 
-    private static bool IsOnlyOn(PlannedService service, List<string> networks) =>
-        service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(item => networks.Contains(item.Target!));
+    /// <summary>Backup tools and monitoring agents mount the socket too, but name no network for containers.</summary>
+    private static bool Mentions(PlannedService service, string network) =>
+        service.Spec.TaskTemplate!.ContainerSpec is { } container && (container.Env ?? []).Concat(container.Args ?? [])
+            .Any(text => text.Contains(network, StringComparison.Ordinal));
 
     private static bool IsFixedOnAddress(PortConfigDto port) =>
         port is { HostIp.Length: > 0, PublishedPort: > 0, PublishedPortEnd: null or 0 };

@@ -44,9 +44,11 @@ internal static class ComposeDifferences
         return createsTasks ? targets.FindAll(target => !IsExpected(state, spec, MountSources.Normalize(target))) : [];
     }
 
-    /// <summary>The volume has a stated backing, is kept already, or will be kept for a database.</summary>
+    /// <summary>The volume has a stated backing, is kept already, or will be kept for a database. Inside another mount,
+    /// it shows the image's files there, as <c>/app/node_modules</c> does.</summary>
     private static bool IsExpected(StateSnapshot state, ServiceSpec spec, string target) =>
         StatedValues.Apply(spec, new() { Target = target }).BackingRow == MountRow.Stated
+        || ImageVolumes.MountAbove(spec.Template.Container, target).Length > 0
         || DefaultsAdmission.KeptVolumesOf(state, spec).Any(copy => copy.Owner!.Path == target)
         || (DefaultsAdmission.DataOf(state, spec).OfUnnamed("", "").Backing == Backing.Managed
             && spec.Template.AllContainers().Any(container => MayHaveServerData(container, target)));

@@ -75,7 +75,8 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
             var startsWithEngine = details.HostConfig?.RestartPolicy?.Name == Engine.RestartPolicyKind.Always;
             var name = ObservationReader.NameOf(other);
             // The image creates an anonymous volume even if its configuration names another data directory.
-            var mounts = other.Mounts.Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
+            var mounts = (other.Mounts ?? [])
+                .Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
             if (IsRunning(other) || startsWithEngine)
                 found.Add(new()
                 {
