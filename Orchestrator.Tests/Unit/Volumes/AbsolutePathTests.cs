@@ -1,4 +1,3 @@
-using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Tests.Unit.Volumes;

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Executable.Configuration;
-using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 

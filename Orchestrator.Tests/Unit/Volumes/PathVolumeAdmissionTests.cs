@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Admission;
 

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Gateway;

@@ -3,7 +3,6 @@ using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.DryRuns;
 

@@ -23,18 +23,21 @@ internal static class ImagePolicy
                 + "optional path, such as ghcr.io/team or docker.io/library");
     }
 
-    /// <summary>Checks only changed images, so a service can still be updated after the allowlist changes.</summary>
     public static void Admit(ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
         foreach (var service in changes.Select(change => change.Value).OfType<Service>())
-        {
-            var (old, next) = (state.Service(service.Id)?.Spec.Template, service.Spec.Template);
-            if (next.Container.Image != old?.Container.Image)
-                AdmitImage(manager, state, service.Spec, next.Container.Image);
-            foreach (var podContainer in next.PodContainers())
-                if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
-                    AdmitImage(manager, state, service.Spec, podContainer.Container.Image);
-        }
+            Admit(manager, state, service);
+    }
+
+    /// <summary>Checks only changed images, so a service can still be updated after the allowlist changes.</summary>
+    public static void Admit(ManagerContext manager, StateSnapshot state, Service service)
+    {
+        var (old, next) = (state.Service(service.Id)?.Spec.Template, service.Spec.Template);
+        if (next.Container.Image != old?.Container.Image)
+            AdmitImage(manager, state, service.Spec, next.Container.Image);
+        foreach (var podContainer in next.PodContainers())
+            if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
+                AdmitImage(manager, state, service.Spec, podContainer.Container.Image);
     }
 
     private static void AdmitImage(ManagerContext manager, StateSnapshot state, ServiceSpec spec, string image)

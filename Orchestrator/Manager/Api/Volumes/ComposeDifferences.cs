@@ -1,6 +1,5 @@
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Api.Services;

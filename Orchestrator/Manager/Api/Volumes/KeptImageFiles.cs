@@ -60,7 +60,7 @@ internal static class KeptImageFiles
         var isUnpushed = !manager.IsSubmission && manager.BuiltImages?.Contains(image) == true;
         if (isUnpushed || (hasKnownName && ImageName.IsImmutable(image)))
             return null;
-        ImagePolicy.Admit(manager, state, [Change.Update(next)]); // before the node pulls or reads the image
+        ImagePolicy.Admit(manager, state, next); // before the node pulls or reads the image
         var report = await QueryAsync(manager, next, copy, ct);
         if (!(report?.HasOtherFiles ?? (owner.HasImageFiles && !hasKnownName)))
             return null;

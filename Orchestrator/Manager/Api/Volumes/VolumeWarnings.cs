@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;

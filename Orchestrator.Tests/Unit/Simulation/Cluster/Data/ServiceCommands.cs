@@ -1,6 +1,5 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Admission;

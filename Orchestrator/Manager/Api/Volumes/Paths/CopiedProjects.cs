@@ -1,7 +1,6 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Access;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Admission;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
