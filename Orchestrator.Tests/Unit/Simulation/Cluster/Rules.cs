@@ -189,7 +189,9 @@ internal sealed class Rules(SimulatedCluster cluster)
             + $"{service.Spec.Template.Container.Image}, revision "
             + $"{service.Revision}, template {service.TemplateRevision}, {service.UpdateStatus?.State} {service.UpdateStatus?.Message}");
 
-    private bool NeedsLabel(ServiceTask task, string label) => (State.SpecOf(task).Template.Placement?.Constraints ?? [])
+    /// <summary>A task that an update has kept is subject to the constraints of the service's current spec.</summary>
+    private bool NeedsLabel(ServiceTask task, string label) => new[] { State.SpecOf(task), State.Service(task.ServiceId)?.Spec }
+        .SelectMany(spec => spec?.Template.Placement?.Constraints ?? [])
         .Any(constraint => constraint.StartsWith($"node.labels.{label}==", StringComparison.Ordinal));
 
     private bool IsRunning(ServiceTask task) =>
