@@ -28,7 +28,7 @@ public sealed class EngineCommandTests
         // A cold engine could miss the deadline of a list.
         foreach (var engine in _host.Context.Engines.OfCluster(_host.Context.Manager!).Engines)
             await engine.PingAsync(ApiHost.Patience, CancellationToken.None);
-        await _host.CreateRoleAsync("monitor", "read:engine", "read:engine-host", "read:container-process");
+        await _host.CreateRoleAsync("monitor", "read:engine", "read:engine-host", "read:container-process", "read:container-usage");
     }
 
     [TearDown]
@@ -50,6 +50,14 @@ public sealed class EngineCommandTests
         var deployer = await _host.CreateUserAsync("dev", "monitor:*", "deployer:*");
         Assert.That(Expect(200, await viewer.GetAsync(path)).Body, Does.Contain("<hidden>").And.Not.Contain("hunter2"));
         Assert.That(Expect(200, await deployer.GetAsync(path)).Body, Does.Contain("hunter2").And.Not.Contain("<hidden>"));
+    }
+
+    [TestCase("viewer:*", "<hidden>"), TestCase("deployer:*", "exec: hunter2")]
+    public async Task A_wait_quotes_a_failed_start_only_to_a_user_who_gets_commands(string grant, string message)
+    {
+        var user = await _host.CreateUserAsync("guest", "monitor:*", grant);
+        var result = System.Text.Json.Nodes.JsonNode.Parse(Expect(200, await user.PostAsync("/containers/app/wait", "")).Body)!;
+        Assert.That(((int)result["StatusCode"]!, (string?)result["Error"]!["Message"]), Is.EqualTo((127, message)));
     }
 
     [Test]
@@ -108,6 +116,7 @@ public sealed class EngineCommandTests
                  "Cmd":["hunter2"],"Healthcheck":{"Test":["CMD-SHELL","ping hunter2"]},"Labels":{{Labels}} } }
                 """,
             ["containers", "app", "top"] => """{"Titles":["PID","CMD"],"Processes":[["1","serve -a hunter2"]]}""",
+            ["containers", "app", "wait"] => """{"StatusCode":127,"Error":{"Message":"exec: hunter2"}}""",
             ["exec", "run", "json"] =>
                 """{"ID":"run","ContainerID":"app","ProcessConfig":{"entrypoint":"hunter2","arguments":["hunter2"]}}""",
             ["events"] => $$"""

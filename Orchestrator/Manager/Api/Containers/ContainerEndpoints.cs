@@ -28,7 +28,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
 
         Map(Get, "/json", Verb.Read, "engine", InspectAsync);
         Map(Get, "/stats", Verb.Read, "container-usage", ForwardAsync);
-        Map(Post, "/wait", Verb.Read, "container-usage", ForwardAsync);
+        Map(Post, "/wait", Verb.Read, "container-usage", WaitAsync);
         Map(Get, "/logs", Verb.Read, "container-log", LogsAsync);
         Map(Get, "/top", Verb.Read, "container-process", ListProcessesAsync);
         foreach (var action in new[] { "/archive", "/export", "/changes" })
@@ -69,6 +69,11 @@ internal sealed class ContainerEndpoints(ApiContext context)
 
     private static Task HijackAsync(HttpContext http, LocatedContainer container, string target) =>
         container.Engine.HijackAsync(http, target);
+
+    private static Task WaitAsync(HttpContext http, LocatedContainer container, string target) =>
+        EngineCommands.AreHidden(http)
+            ? container.Engine.ForwardEditedAsync(http, target, EngineCommands.HideInWait)
+            : ForwardAsync(http, container, target);
 
     private async Task LogsAsync(HttpContext http, LocatedContainer container, string target)
     {

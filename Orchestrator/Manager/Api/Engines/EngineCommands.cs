@@ -33,6 +33,9 @@ internal static class EngineCommands
         HideLabels(container.Field("Labels"));
     }
 
+    /// <summary>The error of a failed start quotes the command.</summary>
+    public static void HideInWait(JsonNode? result) => HideText(result.Field("Error"), "Message");
+
     /// <summary>Health checks, probes and hooks run as execs.</summary>
     public static void HideInExec(JsonNode exec)
     {

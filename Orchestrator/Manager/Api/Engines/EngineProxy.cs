@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Core.Access;
@@ -36,6 +37,31 @@ internal static class EngineProxy
         using var request = await RequestOfAsync(engine, http, target, body);
         using var response = await engine.SendAsync(request, http.RequestAborted);
         await RelayAsync(http, response);
+    }
+
+    /// <summary>Forwards a request whose response is one JSON value, which may come long after the headers.</summary>
+    public static async Task ForwardEditedAsync(
+        this NodeEngine engine, HttpContext http, string target, Action<JsonNode?> edit)
+    {
+        var ct = http.RequestAborted;
+        using var request = await RequestOfAsync(engine, http, target, null);
+        using var response = await engine.SendAsync(request, ct);
+        if (response.StatusCode != HttpStatusCode.OK)
+        {
+            await RelayAsync(http, response);
+            return;
+        }
+        await Respond.BeginAsync(http, Respond.JsonType);
+        try
+        {
+            var body = await JsonNode.ParseAsync(await response.Content.ReadAsStreamAsync(ct), cancellationToken: ct);
+            edit(body);
+            await http.Response.WriteAsync($"{body?.ToJsonString()}\n", ct);
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException or JsonException)
+        {
+            http.Abort(); // a truncated response must not look complete
+        }
     }
 
     /// <summary>Forwards a request whose connection carries raw bytes both ways after the response headers.</summary>
