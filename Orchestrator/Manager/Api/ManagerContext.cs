@@ -5,6 +5,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Plugins;
 using Orchestrator.Manager.Api.Audit;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.TaskAccess;
