@@ -144,4 +144,9 @@ public sealed class ErrorOutputTests
         }));
         return task;
     }
+
+    [Test]
+    public void The_output_of_a_dump_command_is_hidden() => Assert.That(
+        Orchestrator.Core.Security.ErrorOutput.Hide("exit code 1: the command's standard error ends with: bad password hunter2"),
+        Is.EqualTo("exit code 1: the command's standard error ends with: <hidden>"));
 }

@@ -28,6 +28,7 @@ public static partial class ErrorOutput
         unhealthy\ container:\x20
         | the\ probe\ command\ (?:exited\ with\ code|timed\ out\ after)\ [^:]+:\x20
         | probe\ could\ not\ be\ run:\x20
+        | the\ command's\ standard\ error\ ends\ with:\x20
         | init\ container\ \S+\ failed:\ exit\ code\ \w+
           (?>(?::\ out\ of\ memory|:\ one\ of\ its\ processes\ was\ killed\ for\ lack\ of\ memory)?):\x20
         | (?<start>
