@@ -32,6 +32,20 @@ public sealed class HandoverTests
     }
 
     [Test]
+    public void A_move_ends_before_an_update_replaces_its_new_task()
+    {
+        var id = Converged("web", 1, ("order", "start-first"));
+        var old = plane.Running(id).Single();
+        plane.Apply(Change.Update(StopPermit.RequestMove(old, isDrain: false, "rebalanced", plane.Now)));
+        plane.Settle();
+        plane.Report(plane.Wanted(id).Single(task => task.Id != old.Id), TaskState.Running);
+        plane.UpdateService(id, spec => spec with { Template = spec.Template with { ForceUpdate = 1 } }, template: true);
+        plane.Settle();
+        Assert.That(plane.Wanted(id).ToArray(), Has.Length.AtMost(2));
+        Assert.That(plane.State.Task(old.Id)!.IsDesiredToRun(), Is.False);
+    }
+
+    [Test]
     public void A_writer_names_the_task_of_a_removed_service_that_it_waits_for()
     {
         var old = plane.Running(Converged("old", 1, ("bind", "/srv"))).Single();

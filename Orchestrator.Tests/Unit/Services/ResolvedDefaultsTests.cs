@@ -37,8 +37,8 @@ public sealed class ResolvedDefaultsTests
         Assert.That(Assigned.StopGracePeriod?.TotalSeconds, Is.EqualTo(seconds));
     }
 
-    [TestCase("postgres sh -c 'exec postgres'"), TestCase("redis redis-server")]
-    public async Task Any_command_gets_the_start_period_but_not_in_an_update(string arguments)
+    [TestCase("postgres sh -c 'exec postgres'", 30), TestCase("redis redis-server", 30), TestCase("postgres /backup.sh", 0)]
+    public async Task Any_command_gets_the_start_period_but_only_a_server_in_an_update(string arguments, int minutes)
     {
         await _shop.SucceedAsync($"{Create} --health-cmd ok {arguments}");
         Assert.That(Assigned.Health!.StartPeriod, Is.EqualTo(TimeSpan.FromMinutes(30)));
@@ -46,7 +46,7 @@ public sealed class ResolvedDefaultsTests
         await _shop.SucceedAsync("service update -d --force db");
         Cluster.Plane.Settle();
         var next = Cluster.Plane.Wanted(Database.Id).Single(task => task.Revision == Database.TemplateRevision);
-        Assert.That(Cluster.AssignmentOf(next).Template.Container.Health!.StartPeriod, Is.EqualTo(TimeSpan.Zero));
+        Assert.That(Cluster.AssignmentOf(next).Template.Container.Health!.StartPeriod, Is.EqualTo(TimeSpan.FromMinutes(minutes)));
     }
 
     [Test]

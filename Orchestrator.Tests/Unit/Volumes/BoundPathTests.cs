@@ -1,6 +1,9 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
 using Orchestrator.Executable.Configuration;
+using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -72,18 +75,54 @@ internal sealed class BoundPathTests
         Assert.That(Cluster.State.Service(_shop.IdOf("db"))!.Spec.Template.Container.Mounts[0].Source, Is.EqualTo("/srv/shop/pg"));
     }
 
-    [TestCase("/srv/shop/live/pg", "/srv/shop/live/pg"), TestCase("./pg", "/srv/shop/pg")]
+    [TestCase("/srv/shop/live/pg", "/srv/shop/live/pg"), TestCase("./pg", "/home/bob/shop/pg")]
     public async Task A_path_that_loses_a_folder_in_another_checkout_is_refused_and_each_way_forward_works(string path, string expected)
     {
         await _shop.DeployAsync("db: volumes: ['./live/pg:/data']");
         _shop.Folder = "/home/bob/shop";
         var refused = await _shop.RunAsync(
             "stack deploy -d --resolve-image never shop", "services: {db: {image: app, network_mode: host, volumes: ['./pg:/data']}}");
-        Assert.That(refused.Error, Does.Contain("./pg was ./live/pg").And.Contain("write /srv/shop/live/pg in place of ./pg"));
+        Assert.That(refused.Error, Does.Contain("writes to /srv/shop/live/pg, and would start without that data on ./pg"));
         if (path == "./pg")
-            await _shop.SucceedAsync(refused.Error.Split("again: swarmnet ")[1].Trim());
+            await _shop.SucceedAsync(refused.Error.Split("first run swarmnet ")[1].Split('\n')[0] + " -d");
         await _shop.DeployAsync($"db: volumes: ['{path}:/data']");
         Assert.That((Cluster.State.Service(_shop.IdOf("db"))!.Spec.Template.Container.Mounts[0].Source, _shop.NodesOf("db")), Is.EqualTo((expected, "b")));
+    }
+
+    [TestCase("", true), TestCase("moved", false), TestCase("empty", false), TestCase("unchanged", false)]
+    public async Task Another_path_in_the_same_checkout_does_not_leave_data_behind(string old, bool isRefused)
+    {
+        await _shop.DeployAsync(Database);
+        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
+        {
+            Streams = new ScriptedNodes((_, request, stream) => ScriptedNodes.SendAsync(stream, new PathReport
+            {
+                OnLocalDisk = true, IsUnchanged = old == "unchanged",
+                HasAll = ((PathStreamRequest)request).Paths is ["/srv/shop/pg"] ? old != "empty" : old == "moved",
+            })),
+        };
+        var outcome = await _shop.RunAsync(
+            "stack deploy -d --resolve-image never shop", "services: {db: {image: app, network_mode: host, volumes: ['./db:/data']}}");
+        Assert.That(outcome.ExitCode, Is.EqualTo(isRefused ? 4 : 0), outcome.Error);
+    }
+
+    [Test]
+    public async Task An_unbound_folder_of_an_earlier_version_is_not_replaced_by_an_empty_project_path()
+    {
+        Cluster.Create(
+            "shop_db", new() { Type = MountType.Bind, Source = "/srv/old/pg/17", Target = "/data/17" },
+            change: spec => spec with { Labels = spec.Labels.Add(StackLabels.Namespace, "shop") });
+        var outcome = await _shop.RunAsync(
+            "stack deploy -d --resolve-image never shop", "services: {db: {image: app, network_mode: host, volumes: ['./pg:/data']}}");
+        Assert.That(outcome.Error, Does.Contain("writes to /srv/old/pg/17, and would start without that data on ./pg"));
+    }
+
+    [Test]
+    public async Task A_system_directory_around_a_bound_path_binds_nothing()
+    {
+        await _shop.DeployAsync("db: volumes: ['./pg:/data', '/:/host']", "agent: volumes: ['/srv:/host'], deploy: {replicas: 2}");
+        Assert.That(_shop.NodesOf("agent"), Is.EquivalentTo("ac"));
+        Assert.That(PathCopies.All(Cluster.State).Select(copy => copy.HostPath!.Source), Is.EqualTo(["/srv/shop/pg"]));
     }
 
     [Test]
@@ -260,15 +299,13 @@ internal sealed class BoundPathTests
         Assert.That(reported, Is.EqualTo(["", "", "a", "a", "ba"]));
     }
 
-    [TestCase(@"/srv/my\040shop/pg//deleted /data", true)]
-    [TestCase("/pg//deleted /data", true)]
-    [TestCase(@"/srv/my\040shop/pg /data", false)]
-    [TestCase("/srv/blog/pg//deleted /data", false)]
-    public async Task An_unchanged_deployment_warns_if_a_task_still_mounts_a_deleted_path(string mount, bool warns)
+    [TestCase(false, false, true), TestCase(true, false, false), TestCase(false, true, false)]
+    public async Task An_unchanged_deployment_warns_if_a_task_still_mounts_a_replaced_path(bool isSame, bool isMissing, bool warns)
     {
-        _shop.Folder = "/srv/my shop";
         await _shop.DeployAsync(Database);
-        _shop.MountInfo = $"90 80 8:1 {mount} rw - ext4 /dev/sda1 rw\n";
+        var task = Cluster.Plane.Running(_shop.IdOf("db")).Single();
+        Cluster.Plane.Apply(Change.Update(task with { Status = task.Status with { Container = new() { Pid = 7 } } }));
+        _shop.ReportPaths(_ => new PathReport { AreSame = isSame, HasMissing = isMissing });
         Assert.That(await _shop.DeployAsync(Database),
             warns ? Does.Contain("service update --force shop_db") : Does.Not.Contain("--force"));
     }

@@ -14,9 +14,6 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
 
     public ApiHost Host => host;
 
-    /// <summary>The mount table of the only process on the client's host.</summary>
-    public string MountInfo { get; set; } = "";
-
     /// <summary>The client's host name.</summary>
     public string Hostname { get; set; } = "b";
 
@@ -81,13 +78,8 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
                 Folder = Folder,
                 SshDestination = () => $"ann@{Hostname}",
                 IsOnSharedFileSystem = _ => IsFolderShared,
-                ListFolder = path => path == "/proc" ? ["7", "8", "meminfo"] : null,
-                ReadFile = path => Encoding.UTF8.GetBytes(path switch
-                {
-                    "/proc/8/mountinfo" => MountInfo,
-                    _ when path == $"{Folder}/compose.yaml" => compose,
-                    _ => throw new FileNotFoundException(path),
-                }),
+                ListFolder = _ => null,
+                ReadFile = path => path == $"{Folder}/compose.yaml" ? Encoding.UTF8.GetBytes(compose) : throw new FileNotFoundException(path),
             }),
             [.. address, .. ShellWords.Split(line)]);
         if (RunsTasks)

@@ -47,6 +47,17 @@ public sealed class ComposeVolumeTests
     }
 
     [Test]
+    public async Task A_diff_shows_the_values_of_the_volumes_that_a_new_image_declares()
+    {
+        _registry.MoreConfig = ""","Volumes":{"/store/":{},"/var/cache/db":{},"/mounted":{}}""";
+        _registry.Push("db", "2", "linux/amd64");
+        var diff = await _commands.RunAsync(
+            "stack diff shop", $"services: {{app: {{image: '{_registry.Host}/db:2', tmpfs: [/mounted]}}}}");
+        Assert.That(diff.Out, Does.Contain("mount /store: backing=managed scope=replica writers=one on-loss=wait (a VOLUME of the image)")
+            .And.Contain("mount /var/cache/db: backing=none (a temporary path)").And.Not.Contain("/mounted: backing=managed"), diff.Error);
+    }
+
+    [Test]
     public async Task The_volumes_of_an_image_that_cannot_be_read_are_left_to_the_managers()
     {
         _registry.Instead = http => Task.FromResult(http.Response.StatusCode = 404);

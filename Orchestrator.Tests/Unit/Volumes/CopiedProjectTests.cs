@@ -1,6 +1,6 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.NodeAgent.Volumes;
+using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
@@ -51,15 +51,6 @@ internal sealed class CopiedProjectTests
         }
     }
 
-    [TestCase("./pg", true), TestCase("./copy/pg", false), TestCase("", false)]
-    public async Task A_swarmnet_client_is_refused_if_it_has_bound_the_copy_under_the_same_name(string name, bool isRefused)
-    {
-        var paths = new PathChangeSet(_shop.Cluster.State, _shop.Cluster.Plane.Now);
-        paths.Bind(Database.Spec, new() { Source = "/srv/copy/pg", Name = name, IsWritable = true }, _shop.Cluster.State.Nodes["b"], isUsed: false);
-        _shop.Cluster.Plane.Apply([.. paths.Changes]);
-        Assert.That(await IsRefusedAsync("swarmnet"), Is.EqualTo(isRefused));
-    }
-
     [TestCase(false, 0, true), TestCase(true, 0, false), TestCase(false, 1, false)]
     public async Task A_copy_at_the_deployed_path_is_refused_unless_the_update_is_forced(bool isSameFolder, int force, bool isRefused)
     {
@@ -72,6 +63,29 @@ internal sealed class CopiedProjectTests
             """);
         Assert.That(reply.Body.Contains("is no longer the folder", StringComparison.Ordinal), Is.EqualTo(isRefused), reply.Body);
         Assert.That(Database.Spec.Template.Container.Image == "app:2", Is.EqualTo(!isRefused));
+    }
+
+    [Test]
+    public async Task A_link_to_a_new_release_is_accepted_if_the_mounted_one_is_unchanged_since_its_own_deployment()
+    {
+        List<TimeSpan?> periods = [];
+        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
+        {
+            Streams = new ScriptedNodes((_, request, stream) =>
+            {
+                if (request is PathStreamRequest { Paths: ["/proc/7/root/data"] } query)
+                    periods.Add(query.Period);
+                return ScriptedNodes.SendAsync(stream, new PathReport { HasAll = true, OnLocalDisk = true, IsUnchanged = true });
+            }),
+        };
+        foreach (var release in (int[])[2, 3])
+        {
+            _shop.Cluster.Plane.Advance(TimeSpan.FromHours(1));
+            var task = _shop.Cluster.State.ActiveTasksOf(Database.Id).Single();
+            _shop.Cluster.Plane.Apply(Change.Update(task with { Status = task.Status with { Container = new() { Pid = 7 } } }));
+            await _shop.DeployAsync($"db: volumes: ['./pg:/data'], environment: [RELEASE={release}]");
+        }
+        Assert.That(periods.Distinct().Select(period => period!.Value.Hours), Is.Not.Empty.And.All.EqualTo(1));
     }
 
     [Test]

@@ -64,41 +64,6 @@ internal sealed class DataWarningTests
     }
 
     [Test]
-    public async Task A_failover_that_leaves_a_stale_copy_on_an_outdated_node_warns()
-    {
-        await using var shop = await CommandCluster.StartAsync();
-        await shop.SucceedAsync($"{Create} --volume-failover=true --constraint node.id==b --mount src=data,dst=/d app");
-        shop.Cluster.SetVersion("b", "0.3.0");
-        Assert.That(await shop.SucceedAsync("node drain -d b"), Does.Contain("docker run -v data may mount a stale copy, because node b runs swarmnet 0.3.0"));
-    }
-
-    [TestCase("/srv/shop/pg", false, true)]
-    [TestCase("/srv/shop/pg", true, false)]
-    [TestCase("/var/run/docker.sock", false, false)]
-    [TestCase("/var/log", false, false)]
-    public async Task A_Docker_client_is_warned_about_the_unbound_folder_of_a_stored_service(string source, bool isReadOnly, bool warns)
-    {
-        await using var shop = await CommandCluster.StartAsync();
-        shop.Host.Client.DefaultRequestHeaders.UserAgent.ParseAdd("Docker-Client/28.0.0");
-        var spec = $$"""
-            {"Name":"shop_db","TaskTemplate":{"ContainerSpec":{"Image":"app","Mounts":[
-              {"Type":"bind","Source":"{{source}}","Target":"/d","ReadOnly":{{(isReadOnly ? "true" : "false")}} }]} } }
-            """;
-        shop.Cluster.Create("shop_db", new() { Type = MountType.Bind, Source = source, Target = "/d", ReadOnly = isReadOnly });
-        Assert.That((await UpdateAsync()).Contains("volume reset --node"), Is.EqualTo(warns));
-        if (!warns)
-            return;
-        shop.Cluster.Run();
-        var fix = $"volume reset --node {shop.NodesOf("db")} {source}";
-        Assert.That(await UpdateAsync(), Does.Contain(fix));
-        await shop.SucceedAsync(fix);
-        Assert.That(await UpdateAsync(), Does.Not.Contain("volume reset"));
-
-        async Task<string> UpdateAsync() => (await shop.Host.PostAsync(
-            $"/services/shop_db/update?version={shop.Cluster.State.ServiceNamed("shop_db")!.Meta.Version}", spec)).Body;
-    }
-
-    [Test]
     public async Task A_drain_prints_the_commands_that_return_a_service_to_its_unbound_folder()
     {
         await using var shop = await CommandCluster.StartAsync();

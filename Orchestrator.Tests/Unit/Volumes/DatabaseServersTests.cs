@@ -24,7 +24,7 @@ public sealed class DatabaseServersTests
     public void An_image_built_from_postgres_is_a_server_only_if_its_command_starts_one(
         string entrypoint, string cmd, bool isServer)
     {
-        var kind = DatabaseServers.KindOf("shop/db:1", Words(entrypoint), Words(cmd), ["PG_MAJOR=17"], []);
+        var kind = DatabaseServers.KindOf(new() { Image = "shop/db:1", Command = [.. Words(entrypoint)], Args = [.. Words(cmd)], Env = ["PG_MAJOR=17"] });
         Assert.That(kind, Is.EqualTo(isServer ? DatabaseKind.Postgres : DatabaseKind.None));
     }
 

@@ -4,6 +4,7 @@ using System.Text;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Control.Volumes;
@@ -288,6 +289,24 @@ internal sealed class ImageVolumeTests
         Cluster.Report(next, TaskState.Failed);
         Cluster.Plane.Settle();
         Assert.That(State.Service(_app)!.UpdateStatus!.State, Is.EqualTo(result));
+    }
+
+    [Test]
+    public void The_files_of_an_image_that_first_writes_while_it_is_rolled_back_are_kept_apart([Values] bool hasImageFiles)
+    {
+        _hasImageFiles = hasImageFiles;
+        Create(spec => spec with { Update = new() { Order = UpdateOrder.StartFirst } });
+        Cluster.Plane.UpdateService(_app, spec => WithImage(spec, "app:2"), template: true);
+        Cluster.Plane.Settle();
+        var failed = Cluster.Plane.Wanted(_app).Single(task => task.RunningSince is null);
+        Cluster.Report(failed, TaskState.Starting);
+        Cluster.Plane.Apply([.. Revisions.RollBack(State, State.Service(_app)!, "it is unhealthy", Cluster.Plane.Now)]);
+
+        _written.Add(_mounted[failed.Id]);
+        Cluster.Report(State.Task(failed.Id)!, TaskState.Shutdown);
+        Cluster.Run();
+        Assert.That(State.Volumes.Values.Select(copy => copy.EngineName), Does.Contain(_mounted[failed.Id]));
+        Assert.That((_mounted[Running.Id] != _mounted[failed.Id], Problems.Length == 1), Is.EqualTo((hasImageFiles, hasImageFiles)));
     }
 
     [TestCase(MountType.Volume, "new", true, 1, true), TestCase(MountType.Bind, "/srv/db", true, 1, true)]

@@ -14,9 +14,9 @@ public sealed class MountSourcesTests
     [TestCase("/srv/db", "/srv/db2", false)]
     [TestCase("/srv/db/1", "/srv/db/2", false)]
     [TestCase("data", "/data", false)]
-    [TestCase("/", "/srv/db", false)]
-    [TestCase("/var/run/", "/var/run/postgresql", false)]
-    public void Sources_overlap_if_equal_or_nested_outside_system_directories(string one, string other, bool overlap)
+    [TestCase("/", "/srv/db", true)]
+    [TestCase("/var/run/", "/var/run/postgresql", true)]
+    public void Sources_overlap_if_equal_or_nested(string one, string other, bool overlap)
     {
         (one, other) = (MountSources.Normalize(one), MountSources.Normalize(other));
         Assert.That((MountSources.Overlap(one, other), MountSources.Overlap(other, one)), Is.EqualTo((overlap, overlap)));

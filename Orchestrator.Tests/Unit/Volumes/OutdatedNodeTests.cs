@@ -120,24 +120,6 @@ public sealed class OutdatedNodeTests
         Assert.That(cluster.NodesOf(db), Is.EqualTo("a"));
     }
 
-    [Test]
-    public void After_a_cluster_restore_no_unknown_volume_starts_empty_beside_a_node_that_lists_none()
-    {
-        var cluster = new VolumeCluster();
-        StopListingVolumes(cluster, "a");
-        cluster.Plane.ChangeCluster(old => old with { Restores = [new() { Id = "restore", At = cluster.Plane.Now }] });
-        var db = cluster.Create("db", Named("data"));
-        Assert.That(cluster.ReasonOf(db), Does.Contain("volume data may be on node a").And.Contain("upgrade the node"));
-
-        cluster.AddToEngine("a", "data");
-        cluster.Plane.ChangeNode("a", node => node with
-        {
-            Description = node.Description with { DaemonVersion = "0.7.0", Capabilities = AgentCapabilities.Volumes },
-        });
-        cluster.Run();
-        Assert.That(cluster.NodesOf(db), Is.EqualTo("a"));
-    }
-
     private static void StopListingVolumes(VolumeCluster cluster, string name) => cluster.Plane.ChangeNode(name, node => node with
     {
         Description = node.Description with { DaemonVersion = "0.2.0", Capabilities = AgentCapabilities.None, Volumes = null },

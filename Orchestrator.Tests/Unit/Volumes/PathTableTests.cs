@@ -229,14 +229,6 @@ public sealed partial class PathTableTests
     }
 
     [Test]
-    public async Task The_key_overrides_the_folder_that_a_removed_service_may_have_left_on_a_node()
-    {
-        await _host.ApplyAsync(Change.Create(new PlacementRecord { ServiceName = "shop_app", Nodes = [FakeNode.Id.Value] }));
-        await DeployAsync("a", "./data:/d=shop_path.data");
-        Assert.That(Mounts, Is.EqualTo("shop_path.data"));
-    }
-
-    [Test]
     public async Task A_bind_mount_that_loses_a_folder_in_the_same_checkout_does_not_keep_its_source()
     {
         _user = await _host.CreateUserAsync("root", "admin");

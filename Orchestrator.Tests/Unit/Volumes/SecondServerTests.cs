@@ -49,16 +49,6 @@ internal sealed class SecondServerTests : RouteFixture
         await SucceedAsync($"service create -d --no-resolve-image --name two {arguments}");
     }
 
-    [TestCase($"{Data} mydb:prod", true), TestCase($"{Data},readonly mydb:prod", false)]
-    [TestCase($"{Data} mydb:prod tar c /", false), TestCase("--mount source=data,target=/archive mydb:prod", false)]
-    public async Task An_unknown_image_on_the_data_directory_gets_a_warning(string arguments, bool isWarned)
-    {
-        var outcome = await SucceedAsync($"service create -d --no-resolve-image --name two {arguments}");
-        Assert.That(outcome.Error.Contains("two and service db both write to", StringComparison.Ordinal), Is.EqualTo(isWarned), outcome.Error);
-
-        Assert.That((await SucceedAsync(Update("two", "--label-add a=b"))).Error, Does.Not.Contain("both write"));
-    }
-
     [TestCase("source=v,target=/pg -e PGDATA=/pg/a postgres", "source=v,target=/pg,volume-subpath=a -e PGDATA=/pg postgres")]
     [TestCase("source=v,target=/pg -e PGDATA=/pg/a postgres", "source=v,target=/var/lib/postgresql/data postgres -D /var/lib/postgresql/data/a")]
     [TestCase("type=bind,source=/h/a,target=/var/lib/postgresql/data postgres", "type=bind,source=/h,target=/pg -e PGDATA=/pg/a postgres")]

@@ -46,7 +46,7 @@ public sealed class SingleWriterTests
         Assert.That(outcome.Error, Does.Contain("volume data"));
     }
 
-    [TestCase("--single-writer /data store"), TestCase("store"), TestCase("other")]
+    [TestCase("--single-writer /data store"), TestCase("store")]
     public async Task A_claim_on_a_host_path_reveals_no_name_of_another_namespace(string arguments)
     {
         const string Target = "/var/lib/mysql";

@@ -239,24 +239,16 @@ public sealed class UploadedPathTests
     [TestCase("./data:/d", "/srv/shop/data:/d")]
     [TestCase("./data:/new ./data/wal:/w ./other:/o", "/srv/shop/data:/new /srv/shop/data/wal:/w shop_path.other:/o")]
     [TestCase("./data/wal:/w", "/srv/shop/data/wal:/w")]
-    [TestCase("./data:/d", "/srv/shop/data:/d", "/db")]
-    public async Task A_path_that_a_release_mounted_stays(string volumes, string mounts, string below = "")
+    public async Task A_path_that_a_release_mounted_stays(string volumes, string mounts)
     {
         _user = await _host.CreateUserAsync("root", "admin");
         Expect(201, await _host.PostAsync("/services/create", $$"""
             {"Name":"shop_app","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ContainerSpec":
-             {"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/shop/data{{below}}","Target":"/d{{below}}"}]} } }
+             {"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/shop/data","Target":"/d"}]} } }
             """));
         await DeployAsync(volumes, "data/a=1");
         Assert.That((Mounts, Files), Is.EqualTo((mounts, "")));
         Assert.That(await DeployAsync(volumes, "data/a=2"), Does.Contain("local changes to these paths are not deployed"));
-    }
-
-    [Test]
-    public async Task The_data_of_a_removed_service_from_a_release_is_not_replaced_by_an_empty_volume()
-    {
-        await _host.ApplyAsync(Change.Create(new PlacementRecord { ServiceName = "shop_app", Nodes = [FakeNode.Id.Value] }));
-        Assert.That((await RunAsync("./data:/d", "")).Error, Does.Contain("may have left data").And.Contain("use host-mount"));
     }
 
     [Test]

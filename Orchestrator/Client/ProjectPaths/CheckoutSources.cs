@@ -1,110 +1,113 @@
+using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.ProjectPaths;
 
-/// <summary>Keeps the sources of relative bind mounts when a stack is deployed from another checkout. If <c>./data</c>
-/// was deployed as <c>/srv/shop/data</c>, a deployment from <c>/tmp/shop</c> must still mount that folder.</summary>
-/// <remarks>A path's name is the relative form, and its source is the absolute form.</remarks>
-internal static class CheckoutSources
+/// <summary>Chooses between a path's earlier folder and that of this checkout. If <c>./data</c> was deployed as
+/// <c>/srv/shop/data</c>, a deployment from <c>/tmp/shop</c> still mounts that folder. Single use.</summary>
+/// <param name="earlier">from <see cref="EarlierFolders"/></param>
+internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier)
 {
+    /// <summary>The paths with data in both checkouts. Only the user knows which is current.</summary>
+    private readonly Dictionary<string, (string Deployed, string Copy)> _conflicts = [];
+
     /// <exception cref="CliException">it is unclear which of two folders a service must write to</exception>
-    public static async Task<StackPlan> KeepOldSourcesAsync(
-        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> oldPaths, CancellationToken ct)
+    public async Task<StackPlan> ApplyAsync(StackPlan plan, CancellationToken ct)
     {
-        var (copies, written) = (new FolderCopies(cli, plan.Folder), WrittenPaths(plan, oldPaths));
+        // With volume failover, every node is expected to have the files of this checkout.
+        var mounts = plan.Services.Where(service => !ServiceOptions.VolumeFailover.Read(service.Spec.Labels))
+            .SelectMany(service => service.Spec.Mounts()).ToLookup(mount => mount.Source);
+        var written = plan.ProjectPaths.Where(pair => mounts[pair.Key].Any(mount => !mount.ReadOnly))
+            .Select(pair => pair.Value).Concat(
+                from path in earlier
+                where path.Writable && plan.Services.All(service => service.Spec.Name != path.Service)
+                select path.Name).OrderBy(PathNames.DepthOf).ToList();
         List<string> warnings = [];
-        // A service with volume failover is bound to no node, because every node is expected to have its files.
-        var specs = plan.Services.Select(service => service.Spec)
-            .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
-        foreach (var (newSource, name) in plan.ProjectPaths)
+        foreach (var (source, name) in plan.ProjectPaths.Where(pair => mounts.Contains(pair.Key)))
         {
-            var services = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == newSource));
-            if (services.Count == 0 || FindInOldCheckout(name, services, oldPaths) is not { } old)
+            if (earlier.Where(path => PathNames.Overlap(path.Name, name)).MinBy(path => path.Name != name)
+                is not { } old)
                 continue;
-            var oldSource = new Checkout(old.Name, old.Source).SourceOf(name);
-            if (oldSource == StackPaths.Normalize(newSource))
+            // A path inside a written folder shows that folder's data, even if it is mounted read-only.
+            var folder = written.Find(outer => PathLayout.IsAtOrBelow(name, outer));
+            var (from, to) = (SourceOf(folder ?? name, old.Name, old.Source), SourceOf(folder ?? name, name, source));
+            if (from == to || await MaySwitchAsync(old, from, to, folder, ct))
                 continue;
-            if (MayUseNewSource(cli, copies, old, name, newSource) && !await LeavesDataBehindAsync())
-            {
-                if (old.Writable && old.Name == name && !copies.Unchanged.Contains(oldSource))
-                    warnings.Add($"{name} is now {newSource}. The data in {oldSource} is not copied.");
-                continue;
-            }
-            if (old.Writable && old.Name == name && deployed.ContradictingPath(old, newSource) is { } recorded)
-                throw new CliException(
-                    ExitCode.Conflict, $"{name} was {recorded}, and may or may not be the same folder", null,
-                    $"To keep the data, write {oldSource} in place of {name}.\nTo start without it, run this, and "
-                        + $"deploy again: swarmnet service rm {string.Join(' ', UsersOf(oldSource))}");
-            var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
-            warnings.Add($"{name} stays at {oldSource} on {node}. To use {newSource} instead, move the data there and "
-                + "deploy on that node.");
-            foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == newSource))
-                mount.Source = oldSource;
+            var kept = SourceOf(name, old.Name, old.Source);
+            warnings.Add($"{name} stays at {kept} on {(old.Node.Length == 0 ? "its node" : $"node {old.Node}")}. To "
+                + $"use {source} instead, move the data there and deploy on that node.");
+            foreach (var mount in mounts[source])
+                mount.Source = kept;
             plan = plan with
             {
-                ProjectPaths = plan.ProjectPaths.Remove(newSource).SetItem(oldSource, name),
-                LocalFolders = plan.LocalFolders.Remove(newSource), // so that no folder is created there
+                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(kept, name),
+                LocalFolders = plan.LocalFolders.Remove(source), // so that no folder is created there
             };
-
-            // A path inside a written folder shows that folder's data, even if it is mounted read-only.
-            async Task<bool> LeavesDataBehindAsync() =>
-                written.Find(outer => PathLayout.IsAtOrBelow(name, outer)) is { } folder && await copies.MustKeepAsync(
-                    folder, new Checkout(name, oldSource).SourceOf(folder),
-                    new Checkout(name, newSource).SourceOf(folder), old.Node, ct);
         }
-        copies.RequireNoConflict();
-        warnings.ForEach(warning => cli.Error.WriteLine($"Warning: {warning}"));
+        if (_conflicts.Count > 0)
+            throw Refusal(plan.Folder);
+        cli.Warn(warnings);
         return plan;
-
-        IEnumerable<string> UsersOf(string source) =>
-            oldPaths.Where(path => path.Source == source).Select(path => path.Service).Where(deployed.HasService)
-                .Distinct();
     }
 
-    /// <summary>Whether this host's checkout can replace the old one. After <c>mv /srv/shop /opt/shop</c> the old
-    /// source is gone, and after <c>cp</c> the new checkout has files.</summary>
-    private static bool MayUseNewSource(
-        Invocation cli, FolderCopies copies, BoundPathDto old, string name, string newSource)
+    /// <summary>Locates a path by a nested one: if ./a/b is /srv/shop/a/b, then ./a is /srv/shop/a.</summary>
+    private static string SourceOf(string name, string knownName, string knownSource) => StackPaths.Normalize(
+        Path.Join(knownSource, Path.GetRelativePath(StackPaths.Normalize(knownName), StackPaths.Normalize(name))));
+
+    /// <param name="written">the path's name if tasks write to it; otherwise null</param>
+    private async Task<bool> MaySwitchAsync(
+        BoundPathDto old, string from, string to, string? written, CancellationToken ct)
     {
-        // This host can judge only paths on its own node. A path that is bound to no node may be on this one.
-        var isOnManager = old.Local;
-        var isOnOtherNode = !isOnManager && old.Node.Length > 0;
-        if (isOnOtherNode || !cli.IsOnNode)
+        // This host can judge only its own files. A path that is bound to no node may be on this one.
+        if (!cli.IsOnNode || (!old.Local && old.Node.Length > 0))
             return false;
-        if (isOnManager && !cli.Context.PathExists(old.Source))
+        if (from.IndexOf("{{", StringComparison.Ordinal) is >= 0 and var template) // one folder for each task
+            return old.Local && !HasData(Path.GetDirectoryName(from[..(template + 1)])!);
+        if (InodeOf(from) is { } inode && inode == InodeOf(to)) // release folders often link to one data folder
             return true;
-        return copies.HasData(newSource) || copies.HasData(new Checkout(name, newSource).SourceOf(old.Name));
+        // The nodes also see a folder that this user cannot enter.
+        if (written is null || !(HasData(from) || (!(old.Local && cli.Context.PathExists(from))
+            && (await cli.Api.FindPathsAsync([from], ct)).Nodes.Any(node => old.Node.Length == 0 || node == old.Node))))
+            return HasData(to) || (old.Local && !cli.Context.PathExists(from));
+        if (!HasData(to))
+            return false;
+        if (await cli.Api.FindPathsAsync([from], ct, changes: true) is { IsUnchanged: true })  // such as old code
+            return true;
+        _conflicts[written] = (from, to);
+        return false;
     }
 
-    /// <summary>Finds a deployed path that reveals where the old checkout is. It prefers a path with the same name,
-    /// then a parent or child path, then any path of a service that mounts this one.</summary>
-    private static BoundPathDto? FindInOldCheckout(
-        string name, List<ServiceSpecDto> services, List<BoundPathDto> oldPaths)
+    private (ulong, ulong)? InodeOf(string path) => FileErrors.OrElse(() => cli.Context.Stat(path, true), null)?.Inode;
+
+    /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
+    private bool HasData(string path) => FileErrors.OrElse(
+        () => cli.Context.ListFolder(path)?.All(LocalTree.IsPlaceholder) is { } isEmpty
+            ? !isEmpty
+            : cli.Context.PathExists(path),
+        fallback: true); // a database makes its folder private
+
+    private CliException Refusal(string project)
     {
-        var inProject = oldPaths.FindAll(path => IsInProject(path.Name) && IsInProject(name));
-        return oldPaths.Find(path => path.Name == name)
-            ?? inProject.Find(path => PathNames.Overlap(path.Name, name))
-            ?? inProject.Find(path => services.Exists(spec => spec.Name == path.Service));
-
-        static bool IsInProject(string name) =>
-            name.StartsWith("./", StringComparison.Ordinal) && !name.StartsWith("./..", StringComparison.Ordinal);
+        var root = _conflicts.Values.FirstOrDefault(item => PathLayout.IsAtOrBelow(project, item.Copy));
+        var keep = root.Copy is null
+            ? $"run this, and deploy again: {SetAside(_conflicts.Values.Select(item => item.Copy))}"
+            : $"deploy from {SourceOf(project, root.Copy, root.Deployed)}";
+        return new(
+            ExitCode.Conflict, "this project and the deployed one both have data, so nothing was sent",
+            string.Join('\n', _conflicts.Select(
+                item => $"{item.Key} is deployed as {item.Value.Deployed}, and is {item.Value.Copy} here")),
+            $"To keep the deployed data, {keep}\n"
+                + "To switch to this project's data, which lacks what was written after it was copied, run this, and "
+                + $"deploy again: {SetAside(_conflicts.Values.Select(item => item.Deployed))}\n"
+                + "If no task writes to a path, mount it with :ro.");
     }
 
-    /// <summary>The paths that the stack's services write to once the plan is deployed, outermost first.</summary>
-    private static List<string> WrittenPaths(StackPlan plan, List<BoundPathDto> oldPaths)
-    {
-        var planned = plan.Services.SelectMany(service => service.Spec.Mounts()).Where(mount => !mount.ReadOnly)
-            .Select(mount => plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")).OfType<string>();
-        var others = oldPaths.Where(path => path.Writable && !plan.Services.Any(one => one.Spec.Name == path.Service));
-        return [.. planned.Union(others.Select(path => path.Name)).OrderBy(PathNames.DepthOf)];
-    }
-
-    /// <summary>A project folder, located by one of its paths: if ./a is /srv/shop/a, ./b is /srv/shop/b.</summary>
-    private readonly record struct Checkout(string KnownName, string KnownSource)
-    {
-        public string SourceOf(string name) => StackPaths.Normalize(
-            Path.Join(KnownSource, Path.GetRelativePath(StackPaths.Normalize(KnownName), StackPaths.Normalize(name))));
-    }
+    /// <summary>A command that renames the paths, and deletes nothing.</summary>
+    private string SetAside(IEnumerable<string> paths) => string.Join(" && ",
+        from path in paths
+        let free = Enumerable.InfiniteSequence(1, 1).Select(number => $"{path}.unused{(number > 1 ? number : "")}")
+            .First(target => !cli.Context.PathExists(target))
+        select $"mv {ShellWords.Quote(path)} {ShellWords.Quote(free)}");
 }

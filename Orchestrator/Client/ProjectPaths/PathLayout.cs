@@ -10,16 +10,25 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
 {
     private readonly VolumeRules _rules = new(plan, deployed, binds);
 
-    private List<PathStorage> Storages { get; } = [];
+    public List<ProjectMount> Binds => binds;
+
+    public List<PathStorage> Storages { get; } = [];
 
     public List<PathMount> Mounts { get; } = [];
 
-    public void Plan(List<string> warnings)
+    public List<string> Warnings { get; } = [];
+
+    private List<string> Paths => [.. binds.Select(bind => bind.ProjectPath).Distinct()];
+
+    /// <summary>Reads the local files. Changes and prints nothing.</summary>
+    public PathLayout Plan()
     {
-        KeepExistingVolumes(warnings);
+        KeepExistingVolumes();
         AddVolumesForWriters();
-        AddUploadsOutsideVolumes();
+        foreach (var path in Paths.Where(path => EnclosingVolume(path) is null))
+            Storages.Add(new(plan.Name, path, ReadLocalFiles(path), Volume: null) { Name = NameOf(path) });
         Mounts.AddRange(binds.SelectMany(MountsFor));
+        return this;
     }
 
     public IEnumerable<(PathStorage Volume, string Relative)> VolumesInside(string path) =>
@@ -33,21 +42,20 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
     public static bool IsBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is { Length: > 0 };
 
     /// <summary>Visits the innermost paths first, because reading a folder skips the volumes inside it.</summary>
-    private void KeepExistingVolumes(List<string> warnings)
+    private void KeepExistingVolumes()
     {
-        var volumePaths = deployed.OverlappingVolumePaths([.. binds.Select(bind => bind.ProjectPath)]);
-        foreach (var path in volumePaths.OrderByDescending(PathNames.DepthOf))
+        foreach (var path in deployed.OverlappingVolumePaths(Paths).OrderByDescending(PathNames.DepthOf))
         {
             var tree = ReadLocalFiles(path);
-            if (_rules.HasSwitchedToUpload(path))
-                continue;
-            if (_rules.SwitchesToUpload(path, tree))
-                warnings.Add($"{NameOf(path)} is now a read-only upload. Volume {deployed.VolumeOf(path)} keeps what "
+            var isFile = deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, path));
+            if (!_rules.IsUploadNow(path, tree))
+            {
+                if (isFile || !tree.IsFile) // ignore a folder volume that was created while this file was missing
+                    AddVolume(path, tree, isFile);
+            }
+            else if (deployed.IsMounted(deployed.VolumeOf(path)!))
+                Warnings.Add($"{NameOf(path)} is now a read-only upload. Volume {deployed.VolumeOf(path)} keeps what "
                     + "tasks wrote there, and is mounted again if you remove :ro");
-            else if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, path))) // a volume that holds a single file
-                AddVolume(path, tree, isFile: true);
-            else if (!tree.IsFile) // ignore a folder volume that was created while this file was missing
-                AddVolume(path, tree, isFile: false);
         }
     }
 
@@ -63,13 +71,6 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
             if (_rules.NeedsVolume(writers, tree))
                 AddVolume(writers.Key, tree, tree.IsFile);
         }
-    }
-
-    private void AddUploadsOutsideVolumes()
-    {
-        foreach (var path in binds.Select(bind => bind.ProjectPath).Distinct())
-            if (EnclosingVolume(path) is null)
-                Storages.Add(new(plan.Name, path, ReadLocalFiles(path), Volume: null) { Name = NameOf(path) });
     }
 
     private void AddVolume(string path, LocalTree tree, bool isFile)

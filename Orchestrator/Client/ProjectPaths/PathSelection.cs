@@ -10,70 +10,41 @@ namespace Orchestrator.Client.ProjectPaths;
 /// <param name="mayBind">the user has the permission to mount host paths</param>
 internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPaths deployed, bool mayBind)
 {
-    /// <param name="earlier">the bind-mounted paths of earlier deployments, each with its service</param>
+    /// <param name="earlier">from <see cref="EarlierFolders"/></param>
     public List<ProjectMount> MountsToConvert(IEnumerable<BoundPathDto> earlier)
     {
         var mounts = ProjectMountsOf(plan);
         var paths = mounts.ConvertAll(mount => mount.ProjectPath);
         var volumePaths = deployed.OverlappingVolumePaths(paths);
 
-        // These paths need the nodes' own files.
-        var onNodes = PathsStillOnNodes(earlier).Concat(VolumeDevices(paths)).ToHashSet();
-        AddNewPathsOnNodes(onNodes, [.. mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths))]);
+        var (newMounts, bindsAll) = (mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths)), BindsAllNewPaths());
+        // A project path that no container mounts is the "device" in a volume's driver_opts.
+        var onNodes = earlier.Select(path => path.Name).Concat(plan.ProjectPaths.Values.Except(paths)).ToHashSet();
+        onNodes.UnionWith([.. newMounts.Where(NeedsFilesOfNode).Select(mount => mount.ProjectPath)]);
 
         // A parent or child of such a path must show the same files, so it stays a bind mount too. So do the parents
         // and children of those: if ./a/b is on the nodes, then ./a stays a bind mount, and therefore ./a/c as well.
         var unconverted = paths.FindAll(path => !IsAlreadyConverted(path, volumePaths));
-        var relatives = unconverted.FindAll(path => OverlapsAny(path, onNodes));
-        var bindMountPaths = unconverted.FindAll(path => OverlapsAny(path, relatives));
+        var bindMountPaths = Graph.Reachable(
+            onNodes, path => unconverted.Where(other => PathNames.Overlap(other, path)), path => path)
+            .Intersect(unconverted).ToList();
         return mounts.FindAll(mount => !bindMountPaths.Contains(mount.ProjectPath));
+
+        bool NeedsFilesOfNode(ProjectMount mount) =>
+            HasTemplate(mount) || onNodes.Contains(plan.WrittenPaths[mount.Source])
+            || (!HasKey(mount) && (bindsAll || (mayBind && IsAssumedOnEveryNode(mount))));
     }
-
-    /// <summary>Omits the read-only paths of removed services, which cannot have left data on a node.</summary>
-    private IEnumerable<string> PathsStillOnNodes(IEnumerable<BoundPathDto> earlier) => earlier
-        .Where(path => path.Writable || deployed.HasService(path.Service))
-        .Select(path => path.Name).Where(name => name.Length > 0);
-
-    /// <summary>A project path that no container mounts is the "device" in a volume's driver_opts.</summary>
-    private IEnumerable<string> VolumeDevices(List<string> mounted) => plan.ProjectPaths.Values.Except(mounted);
 
     /// <summary>The path has no upload, and no volume exists for it, for a parent or for a child.</summary>
     private bool IsNew(string path, List<string> volumePaths) =>
-        !deployed.MountsUploadOrVolume(path) && !OverlapsAny(path, volumePaths);
+        !deployed.MountsUploadOrVolume(path) && !volumePaths.Exists(other => PathNames.Overlap(other, path));
 
     /// <summary>A deployed service mounts the path's own upload or volume, or the volume of a parent.</summary>
-    private bool IsAlreadyConverted(string path, List<string> volumePaths)
-    {
-        var parentsWithVolume = volumePaths.Where(outer => PathNames.RelativePath(outer, path) is not null);
-        return parentsWithVolume.Prepend(path).Any(deployed.MountsUploadOrVolume);
-    }
+    private bool IsAlreadyConverted(string path, List<string> volumePaths) => volumePaths
+        .Where(outer => PathLayout.IsAtOrBelow(path, outer)).Prepend(path).Any(deployed.MountsUploadOrVolume);
 
-    private static bool OverlapsAny(string path, IEnumerable<string> others) =>
-        others.Any(other => PathNames.Overlap(other, path));
-
-    private void AddNewPathsOnNodes(HashSet<string> onNodes, List<ProjectMount> newMounts)
-    {
-        var chosenVolumes = plan.PathVolumes.Keys.Select(source => plan.ProjectPaths[source]).ToList();
-        var bindsAll = BindsAllNewPaths();
-        foreach (var mount in newMounts)
-        {
-            if (onNodes.Contains(mount.ProjectPath))
-                continue;
-            if (HasTemplate(mount) || onNodes.Contains(plan.WrittenPaths[mount.Source]))
-                onNodes.Add(mount.ProjectPath);
-            else if (chosenVolumes.Exists(outer => PathLayout.IsAtOrBelow(mount.ProjectPath, outer)))
-                continue; // the key overrides the defaults below
-            else if (bindsAll || (mayBind && IsAssumedOnEveryNode(mount)))
-                onNodes.Add(mount.ProjectPath);
-            else if (MayHaveOldData(mount))
-            {
-                cli.Error.WriteLine($"Warning: {mount.ProjectPath} stays a path on the nodes, where the removed "
-                    + $"service {mount.Service.Spec.Name} may have left data. To start without that data, use a named "
-                    + $"volume, or set {PlannedPathVolume.Key} on the mount.");
-                onNodes.Add(mount.ProjectPath);
-            }
-        }
-    }
+    private bool HasKey(ProjectMount mount) =>
+        plan.PathVolumes.Keys.Any(source => PathLayout.IsAtOrBelow(mount.ProjectPath, plan.ProjectPaths[source]));
 
     private bool BindsAllNewPaths()
     {
@@ -82,12 +53,6 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
         // A client on a node has its files there already. But once a stack has converted paths, it converts new ones.
         return cli.IsOnNode && mayBind && !deployed.HasUploadsOrVolumes;
     }
-
-    /// <summary>Whether a removed service of the same name had writable bind mounts, and so may have left data at this
-    /// path on a node. A path that looks like configuration files is assumed to hold no data.</summary>
-    private bool MayHaveOldData(ProjectMount mount) =>
-        mount.IsWritable && deployed.Pins.RemovedWriters.Contains(mount.Service.Spec.Name)
-        && !VolumeRules.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));
 
     private static List<ProjectMount> ProjectMountsOf(StackPlan plan) => (
         from service in plan.Services

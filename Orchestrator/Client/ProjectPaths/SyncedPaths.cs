@@ -8,13 +8,11 @@ namespace Orchestrator.Client.ProjectPaths;
 /// Their mounts stay bind mounts.</summary>
 internal static class SyncedPaths
 {
-    /// <param name="mounts">the stack's mounts of paths that are relative to the Compose file</param>
-    /// <param name="rejected">the local files and directories that are too large to upload, or unreadable</param>
     /// <returns>the mounts that stay bind mounts; empty if that is not possible</returns>
     public static async Task<List<ProjectMount>> FindAsync(
-        Invocation cli, StackPlan plan, DeployedPaths deployed, List<ProjectMount> mounts, List<PathStorage> rejected,
-        CancellationToken ct)
+        Invocation cli, StackPlan plan, DeployedPaths deployed, PathLayout layout, CancellationToken ct)
     {
+        var (mounts, rejected) = (layout.Binds, layout.Storages.FindAll(storage => storage.Tree.Pack() is null));
         // A mounted parent of a rejected path stays a bind mount too, and so does every mount inside that parent.
         var affected = mounts.FindAll(
             mount => rejected.Exists(path => PathNames.Overlap(path.ProjectPath, mount.ProjectPath)));

@@ -14,23 +14,13 @@ internal static class UploadModes
     private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
     private const UnixFileMode GroupAndOtherRead = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <param name="trees">the local files of each upload, by the name of its secret</param>
-    public static StackPlan Reuse(
-        CliContext host, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees,
-        IReadOnlyList<TaskFileDto> stored) =>
-        plan with
-        {
-            Secrets =
-            [
-                .. plan.Secrets.Select(file => trees.TryGetValue(file.Name, out var tree)
-                    ? WithUmask(host, file, tree, stored.FirstOrDefault(item => item.Spec.Name == file.Name))
-                    : file),
-            ],
-        };
-
-    private static PlannedFile WithUmask(CliContext host, PlannedFile file, LocalTree tree, TaskFileDto? stored)
+    /// <param name="tree">the local files of the upload</param>
+    public static PlannedFile Reuse(CliContext host, PlannedFile file, LocalTree tree, IEnumerable<TaskFileDto> secrets)
     {
-        var (request, localUmask) = (file.Request!, UmaskOf(host, file.Location.Source.Path));
+        if (file.Request is not { } request)
+            return file;
+        var stored = secrets.FirstOrDefault(item => item.Spec.Name == file.Name);
+        var localUmask = UmaskOf(host, file.Location.Source.Path);
         var storedUmask = stored is null ? localUmask : UmaskOf(stored);
         var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
         return file with

@@ -12,12 +12,10 @@ internal static class UploadNotices
         Invocation cli, IEnumerable<ServiceSpecDto> specs, DesiredStackDto document, ulong? revision,
         CancellationToken ct)
     {
-        var withUploads = specs.Where(spec => spec.TaskTemplate.Containers().Any(
-            container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload)))
-                .ToList();
-        var required = withUploads
-            .Where(spec =>
-                revision is null && spec.Mounts().Any(one => document.PopulatedVolumes!.Contains(one.Source)));
+        var withUploads = specs.Where(spec => spec.TaskTemplate.Containers()
+            .Any(one => one.Mounts is [_, ..] && (one.Secrets ?? []).Any(DeployedPaths.IsUpload))).ToList();
+        var required = withUploads.Where(
+            spec => revision is null && spec.Mounts().Any(one => document.PopulatedVolumes!.Contains(one.Source)));
         await ReportAsync(cli, withUploads.Select(spec => spec.Name!), [.. required.Select(spec => spec.Name!)], ct);
     }
 

@@ -15,11 +15,8 @@ internal sealed class VolumeKey(string stack, DeployedPaths deployed)
     public string Resolve(string path, PlannedPathVolume volume)
     {
         // A name that ends in a hash cannot be decoded, so it is compared with the paths that could have it.
-        string?[] candidates =
-        [
-            PathNames.DecodeFolderOrFile(stack, volume.Name), path, .. deployed.KnownVolumePaths,
-            .. PathSpelling.WithLeadingDots(path), .. NumberedForms(path),
-        ];
+        var known = deployed.KnownVolumePaths.Concat(NumberedForms(path));
+        string?[] candidates = [PathNames.DecodeFolderOrFile(stack, volume.Name), path, .. known];
         return candidates.OfType<string>()
             .FirstOrDefault(item => PathNames.VolumesOf(stack, item).Contains(volume.Name))
             ?? throw Error(volume, $"\"{volume.Name}\" cannot be the volume of a project path of stack {stack}: use a "

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.ProjectPaths;
 
@@ -16,28 +17,21 @@ internal sealed class VolumeRules(StackPlan plan, DeployedPaths deployed, List<P
         tree.HasOnlyText && writers.All(writer => !plan.ExplicitlyWritable.Contains(writer.Source)
             && (tree.IsFile || IsConfigurationFolder(writer.Target, tree)));
 
-    /// <summary>For a path that has a volume: whether an earlier deployment has replaced it with an upload.</summary>
-    public bool HasSwitchedToUpload(string path) =>
-        IsOnlyRead(path) && !deployed.IsMounted(deployed.VolumeOf(path)!) && deployed.UploadsOf(path).Any();
-
-    /// <summary>For a path that has a volume: whether this deployment replaces it with an upload. That takes local
-    /// files to upload, and <c>:ro</c> in every service that writes to the volume now.</summary>
-    public bool SwitchesToUpload(string path, LocalTree tree)
+    /// <summary>For a path that has a volume: whether an upload takes its place. That needs files to upload, and
+    /// <c>:ro</c> in every service that writes to the volume now.</summary>
+    public bool IsUploadNow(string path, LocalTree tree)
     {
-        if (!IsOnlyRead(path) || !tree.HasFiles)
-            return false;
+        var readers = binds.Where(bind => bind.ProjectPath == path).Select(bind => bind.Service.Spec.Name).ToList();
         // A writer of ./data/logs has its data in the volume of ./data, unless ./data/logs has a volume of its own.
-        var nestedWriters = binds.Where(bind => bind.IsWritable && PathLayout.IsBelow(bind.ProjectPath, path));
-        if (!nestedWriters.All(writer => deployed.HasVolumeForPath(writer.ProjectPath)))
+        if (readers.Count == 0 || binds.Exists(bind => bind.IsWritable && PathNames.Overlap(bind.ProjectPath, path)
+            && !(PathLayout.IsBelow(bind.ProjectPath, path) && deployed.HasVolumeForPath(bind.ProjectPath))))
             return false;
-        var deployedWriters = deployed.NamesOfServicesWriting(deployed.VolumeOf(path)!).ToList();
-        var readers = binds.Where(bind => bind.ProjectPath == path).Select(bind => bind.Service.Spec.Name);
-        return deployedWriters.Count > 0 && deployedWriters.TrueForAll(readers.Contains);
+        var volume = deployed.VolumeOf(path)!;
+        return deployed.IsMounted(volume)
+            ? tree.HasFiles && deployed.NamesOfServicesWriting(volume).ToList() is [_, ..] writers
+                && writers.TrueForAll(readers.Contains)
+            : deployed.UploadsOf(path).Any();
     }
-
-    /// <summary>Whether the plan mounts the path, and has no writer of it or of a parent.</summary>
-    private bool IsOnlyRead(string path) => binds.Exists(bind => bind.ProjectPath == path)
-        && !binds.Exists(bind => bind.IsWritable && PathLayout.IsAtOrBelow(path, bind.ProjectPath));
 
     /// <summary>An upload at this target stays one even if the path no longer looks like configuration, as when the
     /// file is empty or missing in this checkout. Only <c>:rw</c>, or a folder with other files, changes it.</summary>

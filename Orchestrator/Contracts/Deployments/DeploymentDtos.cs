@@ -102,7 +102,6 @@ public sealed record ComposeDifferenceDto
     public const string AnonymousVolume = "anonymous-volume";
     public const string MissingVolume = "missing-volume";
     public const string CopyPerNode = "copy-per-node";
-    public const string PinnedReplicas = "pinned-replicas";
 
     /// <summary>One of the constants above.</summary>
     public string Kind { get; set; } = "";

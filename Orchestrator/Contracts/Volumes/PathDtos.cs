@@ -28,10 +28,6 @@ public sealed record BoundPathsDto
     /// <summary>True when listing a namespace. Released clients upload no files without it.</summary>
     public bool AcceptsUploads { get; set; }
 
-    /// <summary>Set only when listing a namespace: the names of removed, unpinned services with writable bind mounts.
-    /// If one is deployed again, the client keeps its bind mounts, because its data may still be on a node.</summary>
-    public IReadOnlyList<string> RemovedWriters { get; set; } = [];
-
     /// <summary>The path table of the stack that a listing names.</summary>
     public IReadOnlyList<RecordedPathDto>? Recorded { get; set; }
 }

@@ -130,9 +130,6 @@ public sealed record VolumeCopyDto
 
     /// <summary>What to do with a copy that is stale, missing, or on a down or removed node.</summary>
     public string? Advice { get; set; }
-
-    /// <summary>Set if the node is outdated, and so may let <c>docker run -v</c> mount a stale copy.</summary>
-    public string? OlderNodeWarning { get; set; }
 }
 
 [JsonSerializable(typeof(NodeVolumeMovesDto))]

@@ -45,8 +45,7 @@ public static class RestoreEffects
             risks.AddRange(RisksOfLoadIntoNewCopy(state, run, old, target));
         if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } rejection)
             risks.Add($"the volume's tasks will wait after the restore, because {rejection}");
-        var outdated = copies.Select(copy => CurrentCopies.OutdatedNodeWarning(state.Node(copy.NodeId), copy.Name));
-        return risks.Concat(outdated.OfType<string>());
+        return risks;
     }
 
     /// <summary>Whether the load of a dump may change data that a return to the old copies would not bring back: it

@@ -104,12 +104,12 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
     {
         if (predecessor.Eviction is not { } eviction || !Dependencies.Of(state.SpecOf(task)).IsEmpty)
             return true;
-        return eviction.IsDrain && LocalData.KindOn(state, task, predecessor.NodeId) == LocalDataKind.Pinned;
+        return eviction.IsDrain && LocalData.IsOn(state, task, predecessor.NodeId);
     }
 
     /// <summary>The task belongs to a global service, or has local data on the node.</summary>
     private bool IsTiedTo(NodeId node, ServiceTask task) =>
-        task.PinnedNode is not null || LocalData.KindOn(state, task, node) == LocalDataKind.Pinned;
+        task.PinnedNode is not null || LocalData.IsOn(state, task, node);
 
     private NodeId? NodeOfBoundVolume(ServiceTask task) => VolumeMounts.Of(state, task)
         .SelectMany(mount => CurrentCopies.Of(state, mount.Name)).FirstOrDefault(copy => copy.IsBound)?.NodeId;

@@ -7,8 +7,6 @@ namespace Orchestrator.Control.Services;
 /// has been healthy on the same data. Pure.</summary>
 public static class DefaultStartPeriod
 {
-    private const string InitScripts = "/docker-entrypoint-initdb.d";
-
     /// <summary>The health check for a container that is created now. An existing container keeps its check.</summary>
     public static HealthCheck? HealthCheckOf(StateSnapshot state, ServiceTask task)
     {
@@ -65,8 +63,8 @@ public static class DefaultStartPeriod
         var ranUntil = old.Status.State.IsTerminal() ? old.Meta.UpdatedAt : service.UpdateStatus!.StartedAt;
         if (container.Health is not { Test: [not "NONE", ..] } && ranUntil - since < defaults.StartPeriod)
             return false;
-        var data = DataOf(service.Spec.Template, defaults);
-        if (data.Count == 0 || !data.IsSubsetOf(DataOf(state.SpecOf(old).Template, state.DefaultsOf(old))))
+        var data = DataOf(service.Spec, defaults);
+        if (data.Count == 0 || !data.IsSubsetOf(DataOf(state.SpecOf(old), state.DefaultsOf(old))))
             return false;
         // A reset or a restore gives a volume other data under the same name.
         return !VolumeMounts.Of(state, old).Where(volume => data.Any(item => item.Source == volume.Mount.Source))
@@ -75,11 +73,12 @@ public static class DefaultStartPeriod
     }
 
     /// <summary>The data that outlives a task. If the data directory is unknown, any mount may have it.</summary>
-    private static HashSet<(string Source, string Path)> DataOf(TaskTemplate template, ResolvedDefaults defaults)
+    private static HashSet<(string Source, string Path)> DataOf(ServiceSpec spec, ResolvedDefaults defaults)
     {
+        var (template, data) = (spec.Template, RevisionDefaults.DataOf(spec, defaults));
         var known = defaults.Claims.FirstOrDefault(claim => claim is { Server: not DatabaseKind.None, Container: "" });
         var mounts = known is null
-            ? WritableMounts.Of(template.Container).Where(mount => !MountSources.IsWithin(mount.Target, InitScripts))
+            ? data.DataOf(template.Container).Where(mount => data.Find(mount)?.Content != MountContent.Configuration)
             : SingleWriter.MountsOf(template, known);
         var directories = mounts.Select(mount => new DataDirectory(mount, known?.Path ?? ""));
         return [.. directories.Where(item => !VolumeMounts.IsPerTask(item.Mount)).Select(item => item.Location())];

@@ -49,6 +49,11 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
         if (toReplace.Length == 0)
             return [];
         var newTasks = progress.Replacements();
+        // A move ends before its new task is replaced in turn. Otherwise the slot would run three tasks.
+        foreach (var next in toReplace.Where(task => task.Status.State == TaskState.Running).ToArray())
+            if (Array.Exists(toReplace, old => old.Id == next.Restart?.Replaces && old.Eviction is { IsGraceful: true })
+                && newTasks.TryAdd(progress.SlotOf(next), next))
+                toReplace = Array.FindAll(toReplace, task => task.Id != next.Id);
         TaskReplacement[] pairs =
         [
             .. from old in toReplace

@@ -88,7 +88,7 @@ public sealed class StateSnapshot
     internal TaskMap Unscheduled { get; init; } = TaskMap.Empty;
 
     /// <summary>The tasks, in all namespaces, whose node has reported a single-writer claim.</summary>
-    internal TaskMap TasksWithClaim { get; init; } = TaskMap.Empty;
+    public TaskMap TasksWithClaim { get; init; } = TaskMap.Empty;
 
     public SortedMap<TaskMap> DependentTasks { get; internal init; } = SortedMap<TaskMap>.Empty;
 

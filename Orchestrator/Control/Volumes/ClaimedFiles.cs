@@ -48,6 +48,6 @@ public sealed record ClaimedFiles(string Location, WriterClaim Claim, bool IsRem
         // Servers ignore foreign subdirectories, and different kinds of database use different files.
         if (Claim.Server != DatabaseKind.None && other.Claim.Server != DatabaseKind.None)
             return Location == other.Location && Claim.Server == other.Claim.Server;
-        return MountSources.AreNested(Location, other.Location);
+        return MountSources.Overlap(Location, other.Location);
     }
 }

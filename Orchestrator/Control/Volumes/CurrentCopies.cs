@@ -3,8 +3,6 @@ using Orchestrator.Control.Safety;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which node's copy of a volume <c>docker run -v</c> mounts. Pure.</summary>
-/// <remarks>A volume has either one bound copy, like a local PersistentVolume, or independent per-node copies. A copy
-/// is active while tasks may mount it, and stale once another copy has replaced it.</remarks>
 public static class CurrentCopies
 {
     /// <summary>The copies that hold the current data: the bound copy, or else all active ones. May be empty.</summary>
@@ -56,12 +54,6 @@ public static class CurrentCopies
                 + $"swarmnet volume reset --node {copies[0].Hostname} {EngineNames.Arguments(name)}",
         };
     }
-
-    /// <returns>a warning if the node is outdated, and so may mount a stale copy; otherwise null</returns>
-    public static string? OutdatedNodeWarning(Node? node, string name) =>
-        node is { Description.RunsContainers: true, IsOutdated: true }
-            ? $"docker run -v {name} may mount a stale copy, because {OutdatedNodes.Describe(node)}"
-            : null;
 
     /// <returns>why the node must not mount its active copy now; empty if it may</returns>
     private static string RejectionFor(StateSnapshot state, Volume copy)

@@ -22,7 +22,7 @@ public static class EffectiveValues
             Backing = host is null ? Backing.Managed : Backing.Host,
         });
         if (host is null || values is not { Scope: MountScope.Node, ScopeRow: not (MountRow.Stated or MountRow.Swarm) }
-            || PathCopies.OwnCopy(state, spec, host) is null)
+            || PathCopies.OwnCopy(state, spec, host) is not { } copy || !host.IsBoundBy(copy, values))
             return values;
         return AsBound(values);
     }

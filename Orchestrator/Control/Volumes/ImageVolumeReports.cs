@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Upgrades;
 
 namespace Orchestrator.Control.Volumes;
@@ -104,17 +105,25 @@ internal sealed class ImageVolumeReports(
             EngineName = volume.EngineName, Owner = owner, IsCreated = true, IsPerNode = task.PinnedNode is not null,
             Slots = VolumeMounts.SlotOf(state, task) is { } replica ? [replica] : [],
         };
-        if (active is not null)
+        if (active is not null || IsOfFailedImage(task, owner))
         {
             // After a cluster restore, the highest generation wins, so it must stay that of the active copy.
-            volumes.PutKeepingGeneration(
-                copy.AsStale().WithGeneration(active.Generation - 1) with { Warning = NotMerged(copy, task) });
+            volumes.PutKeepingGeneration(copy.AsStale().WithGeneration((active ?? copy).Generation - 1) with
+            {
+                Warning = NotMounted(copy, task, isBeside: active is not null),
+            });
             return;
         }
         // An older task keeps serving until this one has taken over, but not if this one is stopped instead.
         EvictReplica(task, volumes.Put(copy), other => other.Meta.CreatedAt >= task.Meta.CreatedAt
             || (!IsCurrent(task) && HasOwnVolumeAt(other, volume)));
     }
+
+    /// <summary>An automatic rollback has begun, and the volume would hide the files of the earlier image.</summary>
+    private bool IsOfFailedImage(ServiceTask task, ImageVolumeOwner owner) => owner.HasImageFiles
+        && state.Service(task.ServiceId) is { } service && Revisions.WasRolledBack(service)
+        && KeptVolumes.ShouldMatchImage(service.Spec, owner)
+        && KeptVolumes.ImageOf(service.Spec, owner) != KeptVolumes.ImageOf(state.SpecOf(task), owner);
 
     /// <returns>null if the task has no such container</returns>
     private ImageVolumeOwner? OwnerOf(ServiceTask task, ImageVolume volume)
@@ -174,7 +183,8 @@ internal sealed class ImageVolumeReports(
         $"task {state.NameOf(task)} has started on node {state.Node(task.NodeId)!.Description.Hostname} without its "
         + $"data in {copy.Owner!.Path}, which is kept in volume {copy.DisplayName} on node {copy.Hostname}";
 
-    private string NotMerged(Volume copy, ServiceTask task) =>
-        $"two tasks of {state.NameOf(task)} have written to {copy.Owner!.Path}. The data of task {task.Id} is not "
+    private string NotMounted(Volume copy, ServiceTask task, bool isBeside) =>
+        (isBeside ? $"two tasks of {state.NameOf(task)} have" : "an image that was rolled back has")
+        + $" written to {copy.Owner!.Path}. The data of task {task.Id} is not "
         + $"mounted, but is kept in volume {copy.DisplayName} on node {copy.Hostname}";
 }

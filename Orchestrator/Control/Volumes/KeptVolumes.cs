@@ -177,14 +177,10 @@ public static class KeptVolumes
     /// <summary>The nodes to which named volumes and bind mounts tie the copy's replica.</summary>
     public static List<NodeId> OtherDataOf(StateSnapshot state, Service service, Volume copy)
     {
-        var replica = $"{service.Spec.Name}.{copy.Owner!.Slot}";
-        List<NodeId> nodes =
-        [
-            .. VolumeMounts.Of(service.Spec, service.Id, copy.Owner.Slot).SelectMany(use => state.CopiesOf(use.Name))
-                .Where(other => other.IsBound || other.Slots.Contains(replica)).Select(other => other.NodeId),
-        ];
-        nodes.AddRange(PathCopies.Of(state, service.Spec, copy.Owner.Slot).Select(path => path.NodeId));
-        return nodes;
+        var (slot, replica) = (copy.Owner!.Slot, $"{service.Spec.Name}.{copy.Owner.Slot}");
+        var volumes = VolumeMounts.Of(service.Spec, service.Id, slot).SelectMany(use => state.CopiesOf(use.Name))
+            .Where(other => other.IsBound || other.Slots.Contains(replica));
+        return [.. volumes.Concat(PathCopies.Of(state, service.Spec, slot)).Select(other => other.NodeId)];
     }
 
     private static bool IsNodeLost(StateSnapshot state, Volume copy) =>

@@ -3,8 +3,6 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Keeps tasks with volumes from starting after the cluster state was restored from a backup. The state may
 /// then lack a node's copy of a volume. Writing to an older or empty copy would make the data diverge, so tasks wait
 /// until every node has reported its volumes or is removed. Pure; one instance for each decision.</summary>
-/// <remarks>A copy is active if tasks may mount it, stale once it is replaced, and incomplete while a move or restore
-/// writes it. Its <c>Generation</c> is the time when it last became active or stale, in Unix milliseconds.</remarks>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>The nodes that tasks wait for, down nodes last. Omits hosts that reported under a new ID.</summary>
@@ -12,14 +10,6 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
             .OrderBy(node => node.IsDown).ThenByDescending(node => node.Meta.Version),
-    ];
-
-    /// <summary>Outdated nodes from before the last restore that cannot list their volumes. Their report is empty, but
-    /// they may have a volume that is newer than the backup.</summary>
-    private Node[] SilentNodes => field ??= state.Cluster?.Restores is not [.., var lastRestore] ? [] :
-    [
-        .. state.Nodes.Values.Where(node => node.Meta.CreatedAt <= lastRestore.At && node.Description.RunsContainers
-            && !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes) && node.IsOutdated),
     ];
 
     private HashSet<string> ReportedHosts => field ??=
@@ -76,9 +66,6 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
                 ? $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}"
                 : reason;
         }
-        if (copies.Count == 0 && Array.Find(SilentNodes, silent => !MayIgnore(silent, copies, failsOver)) is { } old)
-            return $"volume {EngineNames.DisplayName(name)} may be on node {old.Description.Hostname}, which has not "
-                + $"reported its volumes since the cluster was restored, and {old.OutdatedReason}";
         return UnrecordedVolumes.Contains(name)
             ? $"a copy of volume {EngineNames.DisplayName(name)} is being added"
             : null;

@@ -15,22 +15,11 @@ public static class ReportedClaims
     internal static WriterClaim? Of(StateSnapshot state, ServiceTask task) => task.Status.Claim
         ?? Array.Find(ReportersOf(state, task.ServiceId), other => other.Revision == task.Revision)?.Status.Claim;
 
-    /// <summary>The claim that tasks of the spec are expected to report. For a service that is not stored yet, another
-    /// one with the same image may show it.</summary>
-    internal static WriterClaim? Of(StateSnapshot state, ServiceId service, ServiceSpec spec)
-    {
-        var container = spec.Template.Container;
-        var reporters = state.Service(service) is not null
-            ? ReportersOf(state, service)
-            : ServicesWithClaim(state.In(spec.Namespace)).Where(other => other.Spec.Template.Container is var used
-                    && used.Image == container.Image && DirectoriesOf(used).SequenceEqual(DirectoriesOf(container)))
-                .SelectMany(other => ReportersOf(state, other.Id));
-        return reporters.FirstOrDefault(
-            task => CopiedClaims.RunSameProgram(state.SpecOf(task).Template.Container, container))?.Status.Claim;
-
-        static IEnumerable<string> DirectoriesOf(ContainerSpec container) =>
-            container.Env.Where(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-    }
+    /// <summary>The claim that tasks of the spec are expected to report, by a task of that service.</summary>
+    public static WriterClaim? Of(StateSnapshot state, ServiceId service, ServiceSpec spec) =>
+        ReportersOf(state, service).FirstOrDefault(
+            task => CopiedClaims.RunSameProgram(state.SpecOf(task).Template.Container, spec.Template.Container))
+        ?.Status.Claim;
 
     public static ResolvedDefaults AddTo(ResolvedDefaults defaults, ServiceSpec spec, WriterClaim? reported)
     {
@@ -69,9 +58,6 @@ public static class ReportedClaims
             return usual;
         return mounts.Exists(VolumeMounts.IsPerSlot) ? [] : mounts.Where(VolumeMounts.IsLocal);
     }
-
-    private static IEnumerable<Service> ServicesWithClaim(StateSnapshot state) => state.TasksWithClaim.Values
-        .Select(task => task.ServiceId).Distinct().Select(state.Service).OfType<Service>();
 
     private static ServiceTask[] ReportersOf(StateSnapshot state, ServiceId service) => Reporters.GetValue(
         state.AllNamespaces.TasksOf(service),

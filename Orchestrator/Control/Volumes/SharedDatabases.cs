@@ -50,7 +50,7 @@ public static class SharedDatabases
         from other in ServicesBySource.Writers(state).Around(files.Source)
         where other.Id != task.ServiceId && !other.Spec.Mode.IsJob
         from held in ClaimedFiles.Of(other.Spec, WriterClaims.DefaultsOf(state, other).Claims)
-        where held.Claim.Server != DatabaseKind.None && MountSources.AreNested(held.Location, files.Location)
+        where held.Claim.Server != DatabaseKind.None && MountSources.Overlap(held.Location, files.Location)
         select held).Any();
 
     /// <summary>A host path that does not bind its service to a node is expected to be on the other nodes too.

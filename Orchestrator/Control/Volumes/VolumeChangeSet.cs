@@ -3,9 +3,7 @@ using Orchestrator.Control.Upgrades;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A unit of work over the volume table: it loads records on first use, and collects uncommitted changes.
-/// Each <see cref="Volume"/> record describes one node's copy of a volume. A copy is active while tasks may mount it,
-/// and stale once it has been replaced. An active copy is also bound, like a local PersistentVolume, unless each node
-/// has its own copy. <c>EngineName</c> is the name of the copy's Docker volume.</summary>
+/// </summary>
 internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
 {
     private readonly Dictionary<string, List<Volume>> _copies = new(StringComparer.Ordinal);

@@ -4,8 +4,6 @@ using Orchestrator.Control.Volumes.Moves;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which tasks may run on a drained or paused node because their volumes are there. Pure.</summary>
-/// <remarks>A volume has a copy on each node that stores its data. If the copy is bound, like a local PersistentVolume,
-/// all tasks that mount the volume need that node. Otherwise only the replicas that use this copy do.</remarks>
 internal static class VolumeDrains
 {
     /// <summary>A task stays until the volumes that a drain moves have left: all under <c>drain --move-volumes</c>, and

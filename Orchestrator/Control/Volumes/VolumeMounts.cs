@@ -32,22 +32,13 @@ public static class VolumeMounts
         Of(spec, service, slot).AddRange(KeptVolumes.Of(state, spec, slot).Select(KeptVolumes.MountOf));
 
     /// <summary>Only the volumes that the spec states.</summary>
-    public static ImmutableArray<VolumeMount> Of(ServiceSpec spec, ServiceId service, int slot)
-    {
-        var context = new TemplateContext
-        {
-            ServiceId = service, ServiceName = spec.Name, ServiceLabels = spec.Labels, Slot = slot,
-            Namespace = spec.Namespace,
-        };
-        return
-        [
-            .. SpecReferences.VolumesOf(spec).Where(IsNamed)
-                .Select(mount => new VolumeMount(TryExpand(mount.Source, context) ?? "", mount))
-                .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)
-                    && EngineNames.ProblemOf(spec.Namespace, mount.Name) is null)
-                .Select(mount => mount with { Name = EngineNames.Of(spec.Namespace, mount.Name) }),
-        ];
-    }
+    public static ImmutableArray<VolumeMount> Of(ServiceSpec spec, ServiceId service, int slot) =>
+    [
+        .. from mount in SpecReferences.VolumesOf(spec).Where(IsNamed)
+           let name = TryExpand(mount.Source, spec, service, slot) ?? ""
+           where name.Length > 0 && !name.Contains('/') && EngineNames.ProblemOf(spec.Namespace, name) is null
+           select new VolumeMount(EngineNames.Of(spec.Namespace, name), mount),
+    ];
 
     /// <summary>Whether the mount is a volume with a stable name, which a replacement task gets on any node.</summary>
     public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
@@ -99,8 +90,15 @@ public static class VolumeMounts
     public static bool HasRun(ServiceTask task) => task.NodeId is not null && (task.RunningSince is not null
         || task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Failed);
 
-    private static bool HasPlaceholder(Mount mount, string field) =>
+    public static bool HasPlaceholder(Mount mount, string field) =>
         mount.Source.Contains("{{", StringComparison.Ordinal) && mount.Source.Contains(field, StringComparison.Ordinal);
+
+    internal static string? TryExpand(string source, ServiceSpec spec, ServiceId service, int slot) =>
+        !source.Contains("{{", StringComparison.Ordinal) ? source : TryExpand(source, new TemplateContext
+        {
+            ServiceId = service, ServiceName = spec.Name, ServiceLabels = spec.Labels, Slot = slot,
+            Namespace = spec.Namespace,
+        });
 
     /// <returns>null if the template is invalid; the agent then rejects the task</returns>
     internal static string? TryExpand(string source, TemplateContext context)

@@ -5,8 +5,6 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>Implements <c>volume reset</c>, which changes the copy that a volume's next task starts on. A copy is the
 /// Docker volume on one node. Replaced copies become stale, and no data is deleted. Pure; single use.</summary>
-/// <remarks>Tasks mount only active copies. A volume has either one bound copy, on whose node all its tasks run, or
-/// independent per-node copies, which each serve the replicas in their <c>Slots</c>.</remarks>
 /// <param name="name">the volume's name with its namespace prefix</param>
 internal sealed class VolumeReset(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {

@@ -48,16 +48,10 @@ internal static class VolumeTriggers
     }
 
     /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
-    private static IEnumerable<string> RejoinedNodes(StateChange change)
-    {
-        if (change.Snapshot is { Placements.IsEmpty: true, Volumes.IsEmpty: true }) // no path is bound
-            yield break;
-        var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
-        if (changed is { Count: 0 })
-            yield break;
-        foreach (var node in change.Snapshot.Nodes.Values)
-            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } formerIds }
-                && (changed is null || changed.Overlaps(formerIds.Add(node.Key))))
-                yield return node.Key;
-    }
+    private static IEnumerable<string> RejoinedNodes(StateChange change) =>
+        change.Snapshot is { Placements.IsEmpty: true, Volumes.IsEmpty: true } // no path is bound
+        || change.Keys?.Any(key => key.Table == Table.Nodes) == false
+            ? []
+            : change.Snapshot.Nodes.Values.Where(node => node.Description.Volumes is { FormerNodeIds.IsEmpty: false })
+                .Select(node => node.Key);
 }

@@ -4,8 +4,6 @@ using Orchestrator.Control.Safety;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one per request.</summary>
-/// <remarks>Each <see cref="Volume"/> record describes one node's copy of the volume. A copy is stale once another one
-/// has replaced it. It is also stale, and incomplete, until a move or restore has finished writing it.</remarks>
 /// <param name="name">the volume's name with its namespace prefix</param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {

@@ -151,6 +151,9 @@ public sealed class WriterGate
         foreach (var mount in mounts)
         {
             var source = MountSources.Normalize(Expand(state, mount.Source, task));
+            // A system directory is mounted for access to the host, so the final dot keeps it from enclosing others.
+            if (state.DataOf(task).Find(mount) is { Content: MountContent.System })
+                source += "/.";
             yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;
             if (VolumeDrivers.BindPathOf(mount.Volume?.Driver) is { } path)
                 yield return MountSources.Normalize(Expand(state, path, task));

@@ -1,22 +1,11 @@
-using System.Collections.Frozen;
-
 namespace Orchestrator.Core.Names;
 
 /// <summary>Compares the sources of mounts: volume names, and host paths, which begin with a slash. Pure.</summary>
 public static class MountSources
 {
-    /// <summary>Monitoring agents and similar tools mount these for host access. Such a mount does not overlap with the
-    /// data of other services in subdirectories.</summary>
-    private static readonly FrozenSet<string> SystemDirectories = FrozenSet.Create(
-        StringComparer.Ordinal,
-        "/", "/dev", "/etc", "/home", "/media", "/mnt", "/opt", "/proc", "/run", "/srv", "/sys", "/tmp", "/usr", "/var",
-        "/var/lib", "/var/lib/docker", "/var/log", "/var/run");
-
     /// <summary>The path is the directory or lies below it. Neither may contain "." or "..".</summary>
-    public static bool IsWithin(string path, string directory) =>
-        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
-
-    public static bool AreNested(string path, string other) => IsWithin(path, other) || IsWithin(other, path);
+    public static bool IsWithin(string path, string directory) => directory.AsSpan().TrimEnd('/') is var parent
+        && path.AsSpan().StartsWith(parent) && (path.Length == parent.Length || path[parent.Length] == '/');
 
     /// <summary>Lexical only: a manager cannot follow the symbolic links of other hosts.</summary>
     public static string Normalize(string source)
@@ -32,13 +21,6 @@ public static class MountSources
         return $"/{string.Join('/', parts)}";
     }
 
-    public static bool IsSystemDirectory(string path) => SystemDirectories.Contains(path);
-
     /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
-    public static bool Overlap(string path, string other) =>
-        path == other || Contains(path, other) || Contains(other, path);
-
-    private static bool Contains(string outer, string inner) =>
-        inner.Length > outer.Length && inner[outer.Length] == '/' && outer.StartsWith('/')
-        && inner.StartsWith(outer, StringComparison.Ordinal) && !SystemDirectories.Contains(outer);
+    public static bool Overlap(string path, string other) => IsWithin(path, other) || IsWithin(other, path);
 }

@@ -19,7 +19,7 @@ internal sealed class BindSourceCreation(StateSnapshot state, ServiceSpec spec, 
         .Where(IsUndecided).Select(MountSources.Normalize).Where(path => !IsSafeToCreate(path)).Distinct();
 
     /// <param name="facts">by normalized path; a path without facts is not created if it may hold data</param>
-    public ServiceSpec Apply(IReadOnlyDictionary<string, PathFacts> facts) => spec with
+    public ServiceSpec Apply(IReadOnlyDictionary<string, PathFacts> facts) => _listed is [""] ? spec : spec with
     {
         Template = spec.Template.MapContainers(container => container with
         {

@@ -51,26 +51,27 @@ internal static class DataDirectories
         return mount is null ? null : new(mount, directory[TargetOf(mount).TrimEnd('/').Length..]);
     }
 
-    private static DataDirectory? DefaultOf(ContainerSpec container)
-    {
-        if (Innermost(container, target => DefaultPathIn(target) is not null) is not { } mount)
-            return null;
-        var path = DefaultPathIn(TargetOf(mount))!;
-        return new(mount, path) { IsAssumed = path.Length > 0 };
-    }
+    private static DataDirectory? DefaultOf(ContainerSpec container) =>
+        Innermost(container, target => UsualAt(target).Path is not null) is { } mount
+        && UsualAt(TargetOf(mount)).Path is { } path ? new(mount, path) { IsAssumed = path.Length > 0 } : null;
 
     private static Mount? Innermost(ContainerSpec container, Func<string, bool> hasTarget) =>
         WritableMounts.Of(container).Where(mount => hasTarget(TargetOf(mount))).MaxBy(mount => TargetOf(mount).Length);
 
     private static string TargetOf(Mount mount) => MountSources.Normalize(mount.Target);
 
-    /// <returns>where the usual images keep their data below a mount's target; null for other targets</returns>
-    private static string? DefaultPathIn(string target) => target switch
+    /// <returns>the database that the usual images keep at a mount's target, and its directory below it, if known
+    /// </returns>
+    public static (DatabaseKind Kind, string? Path) UsualAt(string target) => target switch
     {
-        "/var/lib/postgresql/data" or "/var/lib/postgresql/18/docker" or "/home/postgres/pgdata/data" => "",
-        "/var/lib/mysql" or "/data/db" => "",
-        "/var/lib/postgresql" => "/18/docker",
-        "/bitnami/postgresql" or "/home/postgres/pgdata" => "/data",
-        _ => null,
+        "/var/lib/postgresql/data" or "/var/lib/postgresql/18/docker" or "/home/postgres/pgdata/data" =>
+            (DatabaseKind.Postgres, ""),
+        "/var/lib/postgresql" => (DatabaseKind.Postgres, "/18/docker"),
+        "/bitnami/postgresql" or "/home/postgres/pgdata" => (DatabaseKind.Postgres, "/data"),
+        "/var/lib/mysql" => (DatabaseKind.MySql, ""),
+        "/bitnami/mysql" or "/bitnami/mariadb" => (DatabaseKind.MySql, null),
+        "/data/db" => (DatabaseKind.MongoDb, ""),
+        "/bitnami/mongodb" => (DatabaseKind.MongoDb, null),
+        _ => (DatabaseKind.None, null),
     };
 }

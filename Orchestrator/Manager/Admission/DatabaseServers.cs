@@ -8,20 +8,14 @@ public static class DatabaseServers
 {
     /// <summary>Without a command, a spec is taken to run the server of its image's name or its data directory. Only
     /// the image's configuration can tell such a server from a backup script.</summary>
-    public static DatabaseKind KindOf(ContainerSpec container) => KindOf(
-        container.Image, container.Command, container.Args, container.Env,
-        container.Mounts.Where(mount => !mount.ReadOnly).Select(mount => mount.Target));
-
-    /// <summary>For a container's effective configuration, which includes that of its image.</summary>
-    /// <param name="paths">the image's <c>VOLUME</c> paths, and the targets of writable mounts</param>
-    public static DatabaseKind KindOf(
-        string image, IEnumerable<string> entrypoint, IEnumerable<string> cmd, IEnumerable<string> env,
-        IEnumerable<string> paths)
+    public static DatabaseKind KindOf(ContainerSpec container)
     {
+        var (entrypoint, cmd) = (container.Command, container.Args);
         string[] words = [.. entrypoint.Concat(cmd).Where(word => word.Length > 0)];
         if (words is [.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _])
             return DatabaseKind.None;
-        var family = FamilyOf(image, env, paths);
+        var family = FamilyOf(
+            container.Image, container.Env, container.Mounts.Where(mount => !mount.ReadOnly).Select(one => one.Target));
         // An entrypoint script of any name usually ends by executing the command.
         var isWrapped = entrypoint.LastOrDefault() is not { } last || IsScript(last);
         if (isWrapped && cmd.FirstOrDefault() is { } first && ServerNamed(first) is var server
@@ -60,7 +54,7 @@ public static class DatabaseServers
     /// <summary>The database whose files or programs the container has, even if it runs no server.</summary>
     public static DatabaseKind FamilyOf(string image, IEnumerable<string> env, IEnumerable<string> paths) =>
         env.Select(entry => SetByImageOf(entry.Split('=')[0])).Prepend(DatabaseImages.KindOf(image))
-            .Concat(paths.Select(path => StoredAt(MountSources.Normalize(path))))
+            .Concat(paths.Select(path => DataDirectories.UsualAt(MountSources.Normalize(path)).Kind))
             .FirstOrDefault(kind => kind != DatabaseKind.None);
 
     private static DatabaseKind StartedBy(ReadOnlySpan<string> words, DatabaseKind family) => words switch
@@ -113,16 +107,6 @@ public static class DatabaseServers
         "PG_MAJOR" or "PGDATA" => DatabaseKind.Postgres,
         "MYSQL_MAJOR" or "MARIADB_VERSION" => DatabaseKind.MySql,
         "MONGO_MAJOR" => DatabaseKind.MongoDb,
-        _ => DatabaseKind.None,
-    };
-
-    private static DatabaseKind StoredAt(string path) => path switch
-    {
-        "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/postgresql/18/docker"
-            or "/home/postgres/pgdata" or "/home/postgres/pgdata/data" or "/bitnami/postgresql" =>
-            DatabaseKind.Postgres,
-        "/var/lib/mysql" or "/bitnami/mysql" or "/bitnami/mariadb" => DatabaseKind.MySql,
-        "/data/db" or "/bitnami/mongodb" => DatabaseKind.MongoDb,
         _ => DatabaseKind.None,
     };
 }

@@ -25,7 +25,7 @@ public static class ImageDefaults
         {
             StopGrace = ReceivesStopSignal(container) ? StopGraceOf(container) : null,
             StartPeriod = hasData && hasCheck ? StartPeriod : null,
-            HasStartPeriodInUpdates = hasData && hasCheck && ServerCommands.StartsServer(container),
+            HasStartPeriodInUpdates = hasData && hasCheck && DatabaseServers.KindOf(container) != DatabaseKind.None,
             Claims = [.. ClaimsOf(spec, kind)],
             Group = GroupOf(spec),
             MembersCatchUp = kind == DatabaseKind.Postgres || (kind == DatabaseKind.MySql && !isGalera),
@@ -54,14 +54,17 @@ public static class ImageDefaults
         var mayWrite = WritableMounts.Exist(template) || ServiceOptions.VolumesFrom.IsSet(spec);
         if (kind != DatabaseKind.None && mayWrite && MayRunServer(template.Container, kind))
             yield return new() { Scope = ClaimScope.Replica };
-        // Any other command may be a tool that runs beside the server of another service, such as a loop of dumps.
-        if (DataClaimOf(template.Container) is { } data && !spec.Mode.IsJob)
-            yield return data with { Scope = data.Server == DatabaseKind.None ? ClaimScope.Service : ClaimScope.All };
-        else if (DataClaimOf(template.Container) is { Server: not DatabaseKind.None } ofJob)
-            yield return ofJob;
-        foreach (var item in template.PodContainers())
-            if (DataClaimOf(item.Container) is { Server: not DatabaseKind.None } ofPod)
-                yield return ofPod with { Container = item.Name };
+        var containers = template.PodContainers().Select(item => (item.Name, item.Container));
+        foreach (var (name, container) in containers.Prepend(("", template.Container)))
+        {
+            if (DatabaseImages.KindOf(container.Image) == DatabaseKind.None
+                || DatabaseServers.ClaimOf(container) is not { Target.Length: > 0 } claim)
+                continue;
+            if (name.Length == 0 && !spec.Mode.IsJob)
+                yield return claim;
+            else if (claim.Server != DatabaseKind.None)
+                yield return claim with { Container = name, Scope = ClaimScope.Replica };
+        }
     }
 
     /// <summary>Another command without the database's files is a tool, such as a loop of dumps. Redis has no known
@@ -70,18 +73,6 @@ public static class ImageDefaults
         kind == DatabaseKind.Redis || DatabaseServers.KindOf(container) != DatabaseKind.None
         || DataDirectories.Of(container, kind) is not null
         || DatabaseServers.FamilyOf("", [], container.Mounts.Select(mount => mount.Target)) == kind;
-
-    private static WriterClaim? DataClaimOf(ContainerSpec container)
-    {
-        var kind = DatabaseImages.KindOf(container.Image);
-        if (kind == DatabaseKind.None || DataDirectories.Of(container, kind) is not { } data)
-            return null;
-        return new()
-        {
-            Target = data.Mount.Target, Path = data.Path, IsPathAssumed = data.IsAssumed,
-            Server = ServerCommands.StartsServer(container) ? kind : DatabaseKind.None,
-        };
-    }
 
     private static DefaultGroup? GroupOf(ServiceSpec spec) =>
         spec.Labels.ContainsKey(StackLabels.Namespace) && WritableMounts.Exist(spec.Template)

@@ -19,11 +19,10 @@ internal static class MountContents
         return Path.HasExtension(target) ? MountContent.SingleFile : MountContent.Data;
     }
 
-    /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
-    public static bool MayContainData(string source) =>
-        !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
-
-    /// <summary>A volume's name, or a normalized path that not every host has.</summary>
-    public static bool IsData(string source) => MayContainData(source) && !MountSources.IsSystemDirectory(source)
-        && source.Split('/') is not ["", "dev" or "proc" or "sys" or "run", ..];
+    /// <summary>A volume's name, or a normalized path that is no socket, and that not every host has.</summary>
+    public static bool IsData(string source) => !source.EndsWith(".sock", StringComparison.Ordinal)
+        && source.Split('/') is not (["", "dev" or "proc" or "sys" or "run", ..]
+            or ["", "" or "etc" or "home" or "media" or "mnt" or "opt" or "srv" or "tmp" or "usr" or "var"]
+            or ["", "etc", "localtime" or "timezone"] or ["", "var", "lib" or "log" or "run"]
+            or ["", "var", "lib", "docker"]);
 }

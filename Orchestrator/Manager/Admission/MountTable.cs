@@ -68,19 +68,9 @@ internal sealed class MountTable(
         .With(Backing.Remote, MountRow.SharedStorage).With(MountScope.Shared, MountRow.SharedStorage)
         .With(FailoverPolicy.NodeLost, MountRow.SharedStorage);
 
-    private static bool HasPlaceholder(string source, params ReadOnlySpan<string> fields)
-    {
-        foreach (var name in source.Contains("{{", StringComparison.Ordinal) ? fields : [])
-            if (source.Contains(name, StringComparison.Ordinal))
-                return true;
-        return false;
-    }
-
-    private static bool IsPerSlot(string source) => HasPlaceholder(source, ".Task.Slot", ".Task.Ordinal");
-
     /// <summary>The replica's next task may get another name, so there is no copy to return to.</summary>
-    private static bool IsUnstable(string source) =>
-        HasPlaceholder(source, ".Node.", ".Task.ID", ".Task.Name", ".Task.IP");
+    private static bool IsUnstable(Mount mount) =>
+        VolumeMounts.IsPerTask(mount) || VolumeMounts.HasPlaceholder(mount, ".Node.");
 
     /// <returns>nothing if the default applies to all volumes of the image</returns>
     private IEnumerable<MountValues> OfImage(string name, ContainerSpec container)
@@ -109,9 +99,9 @@ internal sealed class MountTable(
     private MountValues OfVolume(Mount mount)
     {
         var values = Default(mount, Backing.Managed);
-        if (IsUnstable(mount.Source))
+        if (IsUnstable(mount))
             return OnEachNode(values, MountRow.Template);
-        if (IsPerSlot(mount.Source))
+        if (VolumeMounts.IsPerSlot(mount))
             return values.With(MountScope.Replica, MountRow.Template);
         if (spec.Mode.IsGlobal)
             return values.With(MountScope.Node, MountRow.SeveralNodes);
@@ -139,7 +129,7 @@ internal sealed class MountTable(
     private MountValues? WithoutFacts(HostMount host)
     {
         var (values, copy) = (Default(host.Mount, Backing.Host), PathCopies.OwnCopy(state, spec, host));
-        if (copy is { HostPath.Name.Length: > 0 })
+        if (copy is { HostPath.Name.Length: > 0 } && host.IsBoundBy(copy, values))
             return values.With(MountScope.Shared, MountRow.Bound).With(FailoverPolicy.Never, MountRow.Bound);
         if (values.Content == MountContent.System)
             return OnEachNode(values, MountRow.SystemPath);
@@ -147,14 +137,14 @@ internal sealed class MountTable(
             return OnEachNode(values, MountRow.SeveralNodes);
         if (spec.Labels.ContainsKey(OneOffLabels.Source)) // it follows the service that it copies
             return OnEachNode(values, MountRow.Job);
-        if (IsUnstable(host.Source) || HasPlaceholder(host.Source, ".Service.ID"))
+        if (IsUnstable(host.Mount) || VolumeMounts.HasPlaceholder(host.Mount, ".Service.ID"))
             return OnEachNode(values, MountRow.Template);
         if (Deployed(host.Mount) is { } deployed && !IsRestated(host.Mount))
             return deployed;
         if (_preset == MountRow.Swarm || (_preset == MountRow.Kubernetes && _hasReplicas))
             return OnEachNode(values, _preset);
         if (copy is not null && !ReplicaSharing.NeedsSeveralNodes(spec))
-            return IsPerSlot(host.Source) ? values.With(MountScope.Replica, MountRow.Template) : values;
+            return VolumeMounts.IsPerSlot(host.Mount) ? values.With(MountScope.Replica, MountRow.Template) : values;
         return null;
     }
 
@@ -164,7 +154,7 @@ internal sealed class MountTable(
         var found = facts.GetValueOrDefault(host.Source) ?? new(ImmutableDictionary<NodeId, PathReport>.Empty);
         if (!found.MayBeLocal)
             return Remote(host.Mount);
-        if (IsPerSlot(host.Source) && IsWritten(host.Mount))
+        if (VolumeMounts.IsPerSlot(host.Mount) && IsWritten(host.Mount))
             return values.With(MountScope.Replica, MountRow.Template);
         var eligible = state.Nodes.Values.Where(node => NodeEligibility.Allows(node, spec)).ToList();
         var (withContent, withPath) = (NodesWithData(host, eligible, found), eligible.FindAll(found.ExistsOn));
@@ -223,20 +213,9 @@ internal sealed class MountTable(
     private bool IsWritten(Mount mount) =>
         spec.Template.AllMounts().Any(other => other.Source == mount.Source && !other.ReadOnly);
 
-    /// <summary>Other programs use /data/db too, so that path needs the report of a node. Services often share a file
-    /// of variables with their database, so only <c>PGDATA</c> counts, and only if it is on a writable mount.</summary>
-    private bool StatesServer()
-    {
-        var container = spec.Template.Container;
-        container = container with
-        {
-            Mounts = container.Mounts.RemoveAll(mount => mount.Target.TrimEnd('/') == "/data/db"),
-        };
-        var mountsData = DataDirectories.Of(container, DatabaseKind.Postgres) is not null;
-        var env = container.Env
-            .RemoveAll(entry => !mountsData || !entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        return DatabaseServers.KindOf(container with { Env = env }) != DatabaseKind.None;
-    }
+    /// <summary>Other programs use /data/db too, so that path needs the report of a node.</summary>
+    private bool StatesServer() => DatabaseServers.ClaimOf(spec.Template.Container)
+        is { Server: not DatabaseKind.None, Target: not ("" or "/data/db") };
 
     private bool StatesSpread() => spec.Template.Placement is { MaxReplicasPerNode: > 0 } or { Spread.IsEmpty: false }
         || spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Host) == true

@@ -237,7 +237,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         async Task<bool> HasVolumeAsync(string name, RuntimeTask spec) =>
             (await agent.Runtime.ReadImageVolumesAsync(spec, ct)).Except(spec.Scratch.Select(scratch => scratch.Target))
             .Any(path => task.KeepsImageVolumeAt(name, MountSources.Normalize(path))
-                && !KeptData.HasMountAt(spec.Container, path));
+                && ImageVolumes.MountAt(spec.Container, MountSources.Normalize(path)) is null);
     }
 
     /// <summary>Creates the pause container first and the main one last. If that exists, the pod is complete.</summary>

@@ -34,7 +34,7 @@ internal static class SparedStarts
             mount => IsKept(mount) && (grace.IsFirstOnNode || mount.ChangedAt >= task.Status.Timestamp));
 
         bool IsKept(NewMount mount) => grace.Targets.Contains(mount.Target) || (mount.IsDeclared
-            && (KeptData.HasMountAt(spec, mount.Target)
+            && (ImageVolumes.MountAt(spec, mount.Target) is not null
                 || (task.Assignment.KeepsImageVolumeAt(container.NameInPod, mount.Target)
                     && container.Volumes.Any(kept => kept.Path == mount.Target))));
     }

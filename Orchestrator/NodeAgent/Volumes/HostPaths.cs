@@ -16,33 +16,23 @@ internal static class HostPaths
 
     public static PathReport Examine(IEnumerable<string> paths) => new()
     {
-        HasAll = paths.All(HasContent), OnLocalDisk = paths.All(IsOnLocalDisk), HasMissing = !paths.All(Path.Exists),
-        AreSame = paths.Select(IdentityOf).Distinct().ToList() is [not null],
+        HasAll = paths.All(HasContent), HasMissing = !paths.All(Path.Exists),
+        OnLocalDisk =
+            paths.All(path => Try(() => StatOf(path)?.Kind != PathKind.Special && !FileSystems.IsShared(path))),
+        AreSame = Try(() => paths.Select(path => StatOf(path)?.Inode).Distinct().ToList() is [not null]),
     };
 
-    private static (ulong Device, ulong Inode)? IdentityOf(string path) =>
-        LibC.statx(LibC.AT_FDCWD, path, 0, LibC.STATX_BASIC_STATS, out var status) < 0
-            ? null
-            : (status.FileSystem, status.Inode);
-
-    private static bool IsOnLocalDisk(string path)
-    {
-        try
-        {
-            return PortableFiles.Stat(path, followsLink: true)?.Kind != PathKind.Special && !FileSystems.IsShared(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>An empty directory counts as missing, because Docker creates one for a missing mount source.</summary>
-    public static bool HasContent(string path)
+    public static bool HasContent(string path) =>
+        Try(() => File.Exists(path) || Directory.EnumerateFileSystemEntries(path).Any());
+
+    private static FileStat? StatOf(string path) => PortableFiles.Stat(path, followsLink: true);
+
+    private static bool Try(Func<bool> check)
     {
         try
         {
-            return File.Exists(path) || Directory.EnumerateFileSystemEntries(path).Any();
+            return check();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

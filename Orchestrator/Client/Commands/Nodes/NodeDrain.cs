@@ -49,12 +49,10 @@ internal static class NodeDrain
             spec.Labels = WithMoveRequest(spec.Labels, cli.Now);
         else if (node.Spec.Labels?.ContainsKey(LabelNames.MoveVolumes) == true)
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
-        var warnings = movesVolumes
-            ? await NodeVolumes.MoveWarningsAsync(cli, node.Id, ct)
-            : await NodeVolumes.DrainWarningsAsync(cli, node.Id, ct);
+        var warnings = movesVolumes ? "" : await NodeVolumes.DrainWarningsAsync(cli, node.Id, ct);
         var pathWarnings = await cli.Api.PathWarningsAsync(node.Id, ct);
         var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(cli, node.Id, ct);
-        if (warnings.Length > 0 && !movesVolumes)
+        if (warnings.Length > 0)
             warnings += $"To take the volumes along, add {MoveVolumes}.\n";
         warnings += pathWarnings + deadlineWarnings;
         if (cli.IsDryRun)

@@ -13,10 +13,6 @@ internal static class NodeVolumes
                 copy is { Slots.Count: > 0, MovesInDrain: not true } ? DrainWarning(view, name, copy) : "",
             ct);
 
-    /// <summary>The warnings for a drain that also moves the volumes.</summary>
-    public static Task<string> MoveWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
-        CollectWarningsAsync(cli, node, (_, _, copy) => VolumeCalls.OutdatedNodeWarnings([copy]), ct);
-
     /// <summary>The warnings for a drain with an explicit deadline, at which every task is stopped.</summary>
     public static Task<string> DeadlineWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
         CollectWarningsAsync(cli, node, DeadlineWarning, ct);
@@ -60,6 +56,6 @@ internal static class NodeVolumes
         if (copy.FailsOver.Count > 0)
             text += $"{(waiting.Count > 0 ? "\n " : "")} {string.Join(", ", copy.FailsOver)} will start elsewhere "
                 + "without its data (volume failover).";
-        return text + "\n" + (copy.FailsOver.Count > 0 ? VolumeCalls.OutdatedNodeWarnings([copy]) : "");
+        return text + "\n";
     }
 }

@@ -90,12 +90,8 @@ internal sealed class ComposeStack(Invocation cli, InputFiles files, StackDeploy
 
     private void WarnOfBindMounts(DesiredStackDto document, NamespacePlanDto plan)
     {
-        var unchanged = plan.Changes.Where(one => !one.IsChange()).Select(change => change.Name).ToHashSet();
-        DeletedMounts.Warn(
-            cli, document.Namespaces[0].Services.Select(one => one.Spec).Where(spec => unchanged.Contains(spec.Name!)),
-            document.ProjectPaths!);
         if (document.BoundPaths?.Paths is { } paths && !cli.IsOnNode
-            && plan.Changes.All(change => change.Images is null || unchanged.Contains(change.Name)))
+            && plan.Changes.All(change => change.Images is null || !change.IsChange()))
             cli.Error.WriteLine("Warning: local changes to these paths are not deployed, because tasks mount them from "
                 + $"their nodes: {string.Join(", ", paths.Values)}");
     }

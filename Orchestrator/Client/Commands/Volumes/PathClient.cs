@@ -13,21 +13,15 @@ internal static class PathClient
         ct);
 
     /// <returns>an empty result if the caller may not mount the paths</returns>
+    /// <param name="changes">requests <see cref="PathNodesDto.IsUnchanged"/></param>
     public static async Task<PathNodesDto> FindPathsAsync(
-        this ApiClient api, IEnumerable<string> paths, CancellationToken ct)
+        this ApiClient api, IEnumerable<string> paths, CancellationToken ct, bool changes = false)
     {
-        var query = ApiQuery.With($"{Collection}/nodes", [.. paths.Select(path => ("path", (string?)path))]);
+        var query = ApiQuery.With(
+            $"{Collection}/nodes",
+            [.. paths.Select(path => ("path", (string?)path)), ("changes", changes ? "1" : null)]);
         return await OptionalCall.TryAsync(
             () => api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct), e => e.Status == 403) ?? new();
-    }
-
-    /// <summary>Whether a bound path has stayed as it was when it was first deployed.</summary>
-    public static async Task<bool> IsPathUnchangedAsync(this ApiClient api, string path, CancellationToken ct)
-    {
-        var query = ApiQuery.With($"{Collection}/nodes", [("path", path), ("changes", "true")]);
-        return await OptionalCall.TryAsync(
-            () => api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct), e => e.Status == 403)
-            is { IsUnchanged: true };
     }
 
     public static Task<BoundPathsDto> BindPathsAsync(

@@ -58,11 +58,9 @@ internal static class VolumeChanges
     private static async Task ResetAsync(Invocation cli, string name, CancellationToken ct)
     {
         await cli.Api.ResetVolumeAsync(name, cli.Text("--node"), cli.Text("--copy"), ct);
-        var copies = await VolumeCalls.CopiesAsync(cli.Api, name, ct);
-        foreach (var copy in copies)
+        foreach (var copy in await CopiesAsync(cli, name, ct))
             cli.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (IsStaleOrIncomplete(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
-        cli.Error.Write(VolumeCalls.OutdatedNodeWarnings(copies.Where(IsStaleOrIncomplete)));
     }
 
     private static async Task ResetPathAsync(Invocation cli, string path, CancellationToken ct)
@@ -103,6 +101,12 @@ internal static class VolumeChanges
             cli.Error.WriteLine("Nothing was deleted. To delete these copies, add --force.");
     }
 
+    /// <returns>empty if there is no such volume</returns>
+    private static async Task<IReadOnlyList<VolumeCopyDto>> CopiesAsync(
+        Invocation cli, string name, CancellationToken ct) =>
+        (await OptionalCall.TryAsync(() => cli.Api.GetVolumeAsync(name, ct), e => e.ExitCode == ExitCode.NotFound))
+        ?.Copies ?? [];
+
     private static bool IsStaleOrIncomplete(VolumeCopyDto copy) =>
         copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Incomplete;
 
@@ -113,8 +117,7 @@ internal static class VolumeChanges
         Invocation cli, string name, bool onlyStale, string? incomplete, CancellationToken ct)
     {
         var node = await SelectedNodeIdAsync(cli, ct);
-        var volume = await VolumeCalls.FindAsync(cli.Api, name, ct);
-        var targets = (volume?.Copies ?? [])
+        var targets = (await CopiesAsync(cli, name, ct))
             .Where(copy => node is null || copy.NodeId == node)
             .Where(copy => incomplete is not null
                 ? copy.State == VolumeCopyDto.Incomplete && copy.EngineName == incomplete
@@ -129,8 +132,7 @@ internal static class VolumeChanges
         var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
-            var remaining = (await VolumeCalls.CopiesAsync(cli.Api, name, ct)).Where(copy => targets.Contains(copy.Id))
-                .ToList();
+            var remaining = (await CopiesAsync(cli, name, ct)).Where(copy => targets.Contains(copy.Id)).ToList();
             if (remaining.Find(copy => copy.State != VolumeCopyDto.Removing) is { } kept)
                 throw new CliException(ExitCode.Failed, kept.Warning ?? $"volume {name} was not removed", null, null);
             if (remaining.Find(copy => copy.NodeState != "down") is not { } pending)

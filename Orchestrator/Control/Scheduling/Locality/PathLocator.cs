@@ -68,8 +68,8 @@ internal sealed class PathLocator(StateSnapshot state, DateTimeOffset now)
         where !service.Spec.Mode.IsGlobal && (PathCopies.Binds(values) || MayJoin(values))
         select new PathUse(service, mount, values);
 
-    private IEnumerable<PathUse> Around(ServiceSpec spec, HostMount mount) => Uses.Around(mount.Path)
-        .Where(use => use.Service.Namespace == spec.Namespace && MountSources.Overlap(use.Mount.Path, mount.Path));
+    private IEnumerable<PathUse> Around(ServiceSpec spec, HostMount mount) =>
+        Uses.Around(mount.Path).Where(use => use.Service.Namespace == spec.Namespace);
 
     private IEnumerable<(HostMount Mount, MountValues Values)> BindingMountsOf(ServiceTask task)
     {

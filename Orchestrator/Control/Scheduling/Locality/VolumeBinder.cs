@@ -4,8 +4,6 @@ namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Volume binding: after the scheduler has chosen a task's node, records which copy of a volume the task's
 /// replica (slot) uses there.</summary>
-/// <remarks>A <see cref="Volume"/> is one node's copy. It is active until it is removed or replaced (stale). An active
-/// copy is either one of several independent copies (per node), or bound: all tasks then run on its node.</remarks>
 internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSet, VolumeCopyFinder finder)
 {
     /// <returns>the record to store; null if the volume is not on the node's disk</returns>

@@ -2,9 +2,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Decides which copy of a named volume a replica (slot) uses. A <see cref="Volume"/> is the record of one
-/// node's copy, and is active until it is replaced or removed. Either each node has an independent copy, or one copy is
-/// bound: all tasks then run on its node, as with a local PersistentVolume.</summary>
+/// <summary>Decides which copy of a named volume a replica (slot) uses.</summary>
 internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet changeSet, VolumeSharing sharing)
 {
     private ReportedVolumes Reported => field ??= new(state, changeSet, sharing);

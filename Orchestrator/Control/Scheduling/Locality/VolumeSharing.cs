@@ -26,15 +26,7 @@ internal sealed class VolumeSharing(StateSnapshot state, PathLocator paths)
     /// <param name="changeSet">the volumes, including those that the current scheduling decision has placed</param>
     public IEnumerable<NodeId> NodesFor(Service service, VolumeChangeSet changeSet)
     {
-        List<Service> linked = [service];
-        HashSet<ServiceId> known = [service.Id];
-        for (var at = 0; at < linked.Count; at++) // a breadth-first search
-            linked.AddRange(
-            [
-                .. LocalVolumesOf(linked[at]).SelectMany(name => ServicesByVolume[name])
-                    .Concat(paths.NeighborsOf(linked[at]))
-                    .Where(other => !other.Spec.Mode.IsGlobal && known.Add(other.Id)),
-            ]);
+        var linked = Graph.Reachable([service], NeighborsOf, one => one.Id);
 
         // Data that has a node already ties all these services to it.
         var taken = linked.SelectMany(LocalVolumesOf).SelectMany(changeSet.CopiesOf).Where(copy => copy.IsBound)
@@ -56,6 +48,10 @@ internal sealed class VolumeSharing(StateSnapshot state, PathLocator paths)
                 .Where(other => other.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
                 .Max(other => (DateTimeOffset?)other.Meta.CreatedAt)
             : null;
+
+    private IEnumerable<Service> NeighborsOf(Service service) => LocalVolumesOf(service)
+        .SelectMany(name => ServicesByVolume[name]).Concat(paths.NeighborsOf(service))
+        .Where(other => !other.Spec.Mode.IsGlobal);
 
     private static IEnumerable<string> LocalVolumesOf(Service service) =>
         VolumeMounts.Of(service.Spec, service.Id, slot: 1).Where(mount => VolumeMounts.IsLocal(mount.Mount))

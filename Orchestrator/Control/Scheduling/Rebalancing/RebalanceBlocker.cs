@@ -41,7 +41,8 @@ public static class RebalanceBlocker
             : null;
 
         // Even read-only host files count: other nodes may not have them, and rebalancing is optional.
-        bool HasLocalData(ServiceTask task) => LocalData.KindOf(state, task) >= LocalDataKind.HostFiles;
+        bool HasLocalData(ServiceTask task) => LocalData.Has(state, task)
+            || state.SpecOf(task).Template.AllMounts().Any(mount => MountPaths.HostPathOf(mount) is not null);
     }
 
     private static string? BusyReason(StateSnapshot state, Service service)

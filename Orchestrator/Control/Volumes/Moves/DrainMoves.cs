@@ -3,8 +3,6 @@ using Orchestrator.Control.Safety;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-/// <remarks>A <see cref="Volume"/> is a node's copy of a volume. Its <c>Slots</c> name the replicas whose data it has,
-/// such as <c>db.1</c>. If it is bound, all its tasks must run on that node. A task's volumes move together.</remarks>
 public static class DrainMoves
 {
     private const int MaxTargets = 5; // target nodes to try for one volume in one drain

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes.Paths;
 
@@ -14,21 +13,15 @@ public sealed record HostMount(Mount Mount, string Source, string Path)
             .OfType<HostMount>();
 
     /// <returns>null for other mounts</returns>
-    public static HostMount? Of(ServiceSpec spec, int slot, Mount mount)
-    {
-        if (MountPaths.HostPathOf(mount) is not { } source)
-            return null;
-        if (!source.Contains("{{", StringComparison.Ordinal))
-            return new(mount, source, source);
-        var context = new TemplateContext
-        {
-            ServiceId = new(""), ServiceName = spec.Name, ServiceLabels = spec.Labels, Slot = slot,
-            Namespace = spec.Namespace,
-        };
-        return new(mount, source, MountSources.Normalize(VolumeMounts.TryExpand(source, context) ?? source));
-    }
+    public static HostMount? Of(ServiceSpec spec, int slot, Mount mount) => MountPaths.HostPathOf(mount) is { } source
+        ? new(mount, source, MountSources.Normalize(VolumeMounts.TryExpand(source, spec, new(""), slot) ?? source))
+        : null;
 
     public HostPath ToHostPath() => new() { Source = Path, IsWritable = !Mount.ReadOnly };
+
+    /// <summary>A system directory, which monitoring tools mount, is not bound by a path inside it.</summary>
+    public bool IsBoundBy(Volume copy, MountValues values) =>
+        values.Content != MountContent.System || copy.HostPath!.Source == Source;
 
     /// <summary>The record of a project path with a template stands for the folders of all replicas.</summary>
     public bool Reaches(Volume copy) =>

@@ -68,6 +68,14 @@ public sealed class PathChangeSet(StateSnapshot state, DateTimeOffset now)
         return moved.Meta.Version > 0 ? moved : Put(moved with { Meta = ObjectMeta.New(copy.Meta.CreatedAt) });
     }
 
+    /// <summary>Another folder has taken the path, so only later changes of its files count.</summary>
+    public IEnumerable<Change> Renew(string ns, string path)
+    {
+        foreach (var copy in PathCopies.At(state, ns, path))
+            Put(copy with { Meta = copy.Meta with { CreatedAt = now } });
+        return Changes;
+    }
+
     /// <summary>Each release folder of a project leaves records behind. The oldest ones go.</summary>
     public void Prune(string ns)
     {

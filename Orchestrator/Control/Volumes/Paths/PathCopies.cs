@@ -22,9 +22,12 @@ public static class PathCopies
         var index = Indexes.GetOrAdd(
             all.AllowsNewFields() ? all.Volumes : all.Placements,
             static (_, view) => new(All(view).Select(copy => (copy.HostPath!.Source, copy))), all);
-        return index.Around(path)
-            .Where(copy => copy.Namespace == ns && MountSources.Overlap(copy.HostPath!.Source, path));
+        return index.Around(path).Where(copy => copy.Namespace == ns);
     }
+
+    /// <summary>The copies of the path itself.</summary>
+    public static IEnumerable<Volume> At(StateSnapshot state, string ns, string path) =>
+        Around(state, ns, path).Where(copy => copy.HostPath!.Source == path);
 
     /// <returns>the copy that lists the service, even if its values no longer bind it; null if there is none</returns>
     public static Volume? OwnCopy(StateSnapshot state, ServiceSpec spec, HostMount mount) => spec.Mode.IsGlobal
@@ -55,7 +58,8 @@ public static class PathCopies
     public static IEnumerable<string> ServiceNames(this Volume copy) => copy.Slots.Select(VolumeMounts.ServiceNameOf);
 
     /// <summary>A copy that no task has used says nothing once its services are gone.</summary>
-    public static bool IsInEffect(StateSnapshot state, Volume copy) => copy.IsCreated || HasService(state, copy);
+    public static bool IsInEffect(StateSnapshot state, Volume copy) =>
+        copy.IsCreated || copy.Slots.Any(slot => state.AllNamespaces.ServiceOfSlot(copy, slot) is not null);
 
     /// <summary>A copy that no task has used, or may be using, gives way to the service's constraints.</summary>
     public static bool IsWrongGuess(StateSnapshot state, ServiceSpec spec, Volume copy) => !MayBeUsed(state, copy)
@@ -68,9 +72,6 @@ public static class PathCopies
     internal static IEnumerable<ServiceTask> TasksOf(StateSnapshot state, Volume copy) =>
         state.TasksOn(copy.NodeId).Values
             .Where(task => state.SpecOf(task) is var spec && spec.Namespace == copy.Namespace && copy.Lists(spec.Name));
-
-    internal static bool HasService(StateSnapshot state, Volume copy) =>
-        copy.Slots.Any(slot => state.AllNamespaces.ServiceOfSlot(copy, slot) is not null);
 
     internal static string SlotOf(string service) => $"{service}.1";
 

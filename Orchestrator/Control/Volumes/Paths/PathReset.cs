@@ -22,7 +22,13 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         // Each node has its own data. If some are unavailable, the services of the others keep theirs.
         if (selected.DistinctBy(one => one.Copy.NodeId).Count() > 1 && selected.Exists(one => IsLost(one.Copy)))
             selected = selected.FindAll(one => IsLost(one.Copy));
-        var moving = WithSharedData(selected);
+        // The other paths of the same services move too, and so do the services that share written files with them.
+        var all = BindingsOf(PathCopies.All(state));
+        var moving = Graph.Reachable(
+            selected,
+            one => all.Where(other => other.Copy.NodeId == one.Copy.NodeId
+                && (other.Service == one.Service || ShareData(one.Copy.HostPath!, other.Copy.HostPath!))),
+            one => (one.Copy.Key, one.Service));
         foreach (var name in moving.Select(one => one.Service).Union(unbound.Select(one => one.Spec.Name)))
             if (state.ServiceNamed(name) is { } service)
                 RequireStopped(service, node);
@@ -56,6 +62,9 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     private static List<(Volume Copy, string Service)> BindingsOf(IEnumerable<Volume> copies) =>
         [.. copies.Distinct().SelectMany(PathCopies.ServiceNames, (copy, service) => (copy, service))];
 
+    private static bool ShareData(HostPath one, HostPath other) =>
+        (one.IsWritable || other.IsWritable) && MountSources.Overlap(one.Source, other.Source);
+
     private StorageException NotBound() =>
         StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
 
@@ -65,28 +74,10 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         where !ReplicaSharing.NeedsSeveralNodes(service.Spec)
         from mount in HostMount.AllOf(service.Spec)
         where MountSources.Overlap(mount.Source, path) && PathCopies.OwnCopy(state, service.Spec, mount) is null
-            && EffectiveValues.Of(state, service, mount.Mount)
-                is not ({ Scope: MountScope.Node, ScopeRow: MountRow.Stated } or { Backing: Backing.Remote })
+        let values = EffectiveValues.Of(state, service, mount.Mount)
+        where values is not ({ Scope: MountScope.Node, ScopeRow: MountRow.Stated } or { Backing: Backing.Remote })
+            && (values.Content != MountContent.System || mount.Source == path)
         select (service.Spec, mount.ToHostPath() with { Source = mount.Source });
-
-    /// <summary>Adds the other paths of the same services, and the services that share written files with them.
-    /// </summary>
-    private List<(Volume Copy, string Service)> WithSharedData(List<(Volume Copy, string Service)> group)
-    {
-        var others = BindingsOf(PathCopies.All(state)).Except(group).ToList();
-        for (var at = 0; at < group.Count; at++)
-        {
-            var (copy, service) = group[at];
-            var isLinked = others.ToLookup(other => other.Copy.NodeId == copy.NodeId
-                && (other.Service == service || ShareData(copy.HostPath!, other.Copy.HostPath!)));
-            group.AddRange(isLinked[true]);
-            others = [.. isLinked[false]];
-        }
-        return group;
-
-        static bool ShareData(HostPath one, HostPath other) =>
-            (one.IsWritable || other.IsWritable) && MountSources.Overlap(one.Source, other.Source);
-    }
 
     /// <summary>Throws if a task runs on another node, where it could write after the user copied the data.</summary>
     private void RequireStopped(Service service, Node target)

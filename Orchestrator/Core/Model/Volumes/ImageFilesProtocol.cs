@@ -23,8 +23,6 @@ public sealed record ImageFilesStreamRequest : StreamRequest
 [MessagePackObject]
 public sealed record ImageFilesReport
 {
-    public const int MaxBytes = 1024;
-
     /// <summary>The image has files at the path, and they differ from those of the image that filled the volume.
     /// </summary>
     [Key(0)] public bool HasOtherFiles { get; init; }

@@ -17,8 +17,6 @@ public sealed record PathStreamRequest : StreamRequest
 [MessagePackObject]
 public sealed record PathReport
 {
-    public const int MaxBytes = 1024;
-
     /// <summary>Each path is a file, or a folder that is not empty.</summary>
     [Key(0)] public bool HasAll { get; init; }
 

@@ -16,8 +16,6 @@ public sealed record UploadStreamRequest : StreamRequest
 [MessagePackObject]
 public sealed record UploadReport
 {
-    public const int MaxBytes = 1024;
-
     /// <summary>The volume started empty, and has the data of a task. It takes no upload.</summary>
     [Key(0)] public bool HasOnlyData { get; init; }
 }

@@ -2,9 +2,9 @@ using System.Text;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>One node's copy of a named local volume. Most volumes have one copy. Global services, replicas that share a
-/// volume name, <c>volume reset</c> and failovers create several. Tasks mount an active copy; a copy that has been
-/// replaced is stale.</summary>
+/// <summary>One node's copy of a volume or a host path. Tasks mount an active copy; a copy that has been replaced is
+/// stale. A volume has either one bound copy, on whose node all its tasks run, or independent per-node copies, which
+/// each serve the replicas in their <see cref="Slots"/>.</summary>
 /// <remarks>Placing a task increments the version, so a placement and a removal cannot both commit.</remarks>
 [MessagePackObject]
 public sealed record Volume : StoreObject, INamespaced

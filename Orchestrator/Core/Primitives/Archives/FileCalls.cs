@@ -7,7 +7,10 @@ namespace Orchestrator.Core.Primitives.Archives;
 
 public sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int Group, DateTimeOffset Modified)
 {
-    /// <summary>Device and inode; null unless the file has several hard links.</summary>
+    /// <summary>Device and inode; null where .NET does not report them.</summary>
+    public (ulong Device, ulong Inode)? Inode { get; init; }
+
+    /// <summary>Null unless the file has several hard links.</summary>
     public (ulong Device, ulong Inode)? SharedInode { get; init; }
 
     /// <summary>The last change of content or inode. Unlike <see cref="Modified"/>, no tool can set it.</summary>
@@ -38,6 +41,7 @@ public static class FileCalls
             kind, (UnixFileMode)(status.Mode & 0xfff), (int)status.User, (int)status.Group,
             DateTimeOffset.FromUnixTimeSeconds(seconds))
         {
+            Inode = (status.FileSystem, status.Inode),
             SharedInode = kind == PathKind.File && status.Links > 1 ? (status.FileSystem, status.Inode) : null,
             Changed = DateTimeOffset.FromUnixTimeSeconds(Math.Clamp(status.Changed.Seconds, 0, uint.MaxValue))
                 .AddTicks(status.Changed.Nanoseconds / TimeSpan.NanosecondsPerTick),

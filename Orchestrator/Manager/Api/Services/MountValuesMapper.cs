@@ -23,13 +23,23 @@ internal static class MountValuesMapper
             .Where(owner => KeptVolumes.ContainerOf(spec.Template, owner) is { } container
                 && ImageVolumes.MountAt(container, owner.Path) is null);
         foreach (var owner in kept.Concat(reported).DistinctBy(owner => (owner.Container, owner.Path)))
-        {
-            var values = EffectiveValues.OfUnnamed(state, service, owner.Container, owner.Path);
-            if (values.Backing == Backing.None && kept.Contains(owner))
-                values = values.With(Backing.Managed, MountRow.Database);
-            const string Default = "a VOLUME of the image";
-            yield return Item(values, ("one", Default), Default);
-        }
+            yield return OfImage(state, service, owner.Container, owner.Path, kept.Contains(owner));
+    }
+
+    /// <summary>For a preview, which has no task yet.</summary>
+    /// <param name="declared">the <c>VOLUME</c> paths of the service's image</param>
+    public static IEnumerable<DefaultDto> OfImage(StateSnapshot state, Service service, IEnumerable<string> declared) =>
+        from path in declared.Select(MountSources.Normalize)
+        where ImageVolumes.MountAt(service.Spec.Template.Container, path) is null
+        select OfImage(state, service, container: "", path, isKept: false);
+
+    private static DefaultDto OfImage(StateSnapshot state, Service service, string container, string path, bool isKept)
+    {
+        const string Default = "a VOLUME of the image";
+        var values = EffectiveValues.OfUnnamed(state, service, container, path);
+        if (values.Backing == Backing.None && isKept)
+            values = values.With(Backing.Managed, MountRow.Database);
+        return Item(values, ("one", Default), Default);
     }
 
     private static DefaultDto OfMount(
@@ -39,6 +49,7 @@ internal static class MountValuesMapper
         var claim = claims.FirstOrDefault(one => SingleWriter.MountsOf(spec.Template, one).Contains(mount));
         var kind = values.Backing switch
         {
+            Backing.Managed when mount.Volume?.Labels.ContainsKey(UploadNames.PathLabel) == true => "a project path",
             Backing.Managed => "a named volume",
             Backing.None => mount.Type == MountType.Tmpfs ? "a tmpfs" : "a volume of one task",
             Backing.Remote => "shared storage",

@@ -49,7 +49,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
         var authOf = options.RegistryAuthFor(omitsPod: body.TaskTemplate?.Pod is null);
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(Complete(body, before, stored));
-        await CopiedProjects.RequireNoSwitchAsync(manager, stored, spec, ct);
+        await new ChangedPaths(manager, stored, spec, ct).RequireNoLossAsync();
         var isDockerDeployment = UserAgents.IsDocker(manager.UserAgent) && !options.NamesAuthSource;
         var writeWarnings = await ServiceWrites.UpdateAsync(
             manager, target, spec, authOf, ct, options.IsDeployment, isDockerDeployment);
@@ -92,7 +92,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
     public async Task<PlacementPlanDto> PlaceAsync(ServiceSpecDto body, bool skipsAdmission, CancellationToken ct)
     {
         var spec = SpecOf(body, stored: null);
-        await NewPaths.ExamineAsync(manager, spec, stored: null, ct);
+        await manager.PathSearch.ExamineNewAsync(manager, spec, stored: null, ct);
         var (plan, changes, defaults, after, id) =
             ServiceWrites.Plan(manager, spec, await UsagePlacement.ReadAsync(manager, [spec], ct));
         var specWarnings = SpecWarnings.Of(spec, manager.State);
@@ -120,8 +120,7 @@ internal sealed class ServiceOperations(ManagerContext manager)
     private string[] StoredWarnings(ServiceId id, ServiceSpec? previous) =>
     [
         .. manager.State.Service(id) is { } service && service.Spec.Template.HasMounts()
-            ? UnpinnedPaths.WarningsAfterWrite(manager.State, service, manager.UserAgent)
-                .Concat(PathWarnings.AfterWrite(manager.State, service, previous, manager.PathSearch.Known))
+            ? PathWarnings.AfterWrite(manager.State, service, previous, manager.PathSearch.Known)
             : [],
         .. FirewallAdvice.Warnings(manager.State, id),
         .. previous is null && manager.State.Service(id) is { } created ? SpecWarnings.OfNew(created.Spec) : [],

@@ -16,7 +16,6 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Upgrades;
 using Orchestrator.Manager.Api.Volumes;
-using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -29,7 +28,7 @@ internal static class ServiceWrites
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct, Service? original = null)
     {
-        await NewPaths.ExamineAsync(manager, spec, stored: null, ct);
+        await manager.PathSearch.ExamineNewAsync(manager, spec, stored: null, ct);
         var service = NewService(manager, spec, registryAuth);
         if (original is { Spec.HasSafeDefaults: false })
             service = service with { Spec = service.Spec with { HasSafeDefaults = false } };
@@ -72,7 +71,7 @@ internal static class ServiceWrites
             MayFinish = spec.MayFinish && SetupSteps.Allows(spec),
         };
         SpecValidator.Check(spec);
-        spec = NewPaths.AllowCreation(manager, manager.State, spec, stored: null);
+        spec = new BindSourceCreation(manager.State, spec, stored: null).Apply(manager.PathSearch.Known);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
         spec = ImageTag.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
         OutdatedNodeGuard.RequireForAccessRules(manager.State, spec);
@@ -96,7 +95,7 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
-        await NewPaths.ExamineAsync(manager, spec, manager.State.ServiceNamed(stored.Name), ct);
+        await manager.PathSearch.ExamineNewAsync(manager, spec, manager.State.ServiceNamed(stored.Name), ct);
         await KeptImageFiles.RequireNoneAsync(manager, target, Next, ct);
         return await CommitRevisionAsync(
             manager, target, Next, UpdateState.Updating, Revisions.InProgress, isDeployment, ct, isDockerDeployment);
@@ -298,7 +297,8 @@ internal static class ServiceWrites
         spec = FileVersions.WithCurrentVersions(state, spec with { MayFinish = old.Spec.MayFinish }, old.Spec);
         var shown = DefaultsMapper.FilledSpecOf(state, old);
         spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
-        spec = NewPaths.AllowCreation(manager, state, spec with { Name = name, Namespace = old.Namespace }, old);
+        spec = new BindSourceCreation(state, spec with { Name = name, Namespace = old.Namespace }, old)
+            .Apply(manager.PathSearch.Known);
         return next with { Spec = isDeployment ? IgnoredTuning.Omit(state, old, spec) : spec };
     }
 

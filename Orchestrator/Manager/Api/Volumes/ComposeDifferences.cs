@@ -27,8 +27,11 @@ internal static class ComposeDifferences
                 yield return Difference(ComposeDifferenceDto.MissingVolume, volume,
                     $"no node has the external volume {volume}, so it is created empty") with { EngineName = name };
             var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
-            if (!wasShared && MayGetCopyPerNode(state, spec, mount))
-                yield return OfSharedVolume(state, name);
+            if (!wasShared && MayGetCopyPerNode(state, spec, mount)
+                && (VolumeFailover.IsClusterDefault(state) || !state.CopiesOf(name).Any(copy => copy.IsBound)))
+                yield return Difference(ComposeDifferenceDto.CopyPerNode, volume,
+                    $"volume {volume} is local: replicas on one node share its files, and other nodes get separate "
+                    + $"copies. For one volume per replica, name it {volume}-" + "{{.Task.Slot}}");
         }
     }
 
@@ -71,21 +74,6 @@ internal static class ComposeDifferences
         && EffectiveValues.Of(state, spec, DefaultsAdmission.Resolve(state, spec).Data!, mount).ScopeRow
             is not (MountRow.Stated or MountRow.LogsOrCache)
         && !SharedCopyWarnings.SharesOneCopy(state, spec, mount);
-
-    private static ComposeDifferenceDto OfSharedVolume(StateSnapshot state, string qualifiedName)
-    {
-        var name = EngineNames.DisplayName(qualifiedName);
-        var advice = $"For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
-        // A bound copy pins its tasks, like a local PersistentVolume.
-        var pinned = state.CopiesOf(qualifiedName).FirstOrDefault(copy => copy.IsBound);
-        if (pinned is not null && !VolumeFailover.IsClusterDefault(state))
-            return Difference(ComposeDifferenceDto.PinnedReplicas, name,
-                $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files. "
-                + advice);
-        return Difference(ComposeDifferenceDto.CopyPerNode, name,
-            $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies. "
-            + advice);
-    }
 
     private static ComposeDifferenceDto Difference(string kind, string subject, string warning) =>
         new() { Kind = kind, Subject = subject, Warning = warning };

@@ -4,12 +4,12 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Upgrades;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -89,15 +89,6 @@ internal static class KeptImageFiles
             Pull = mayPull ? ServiceOptions.Pull.Of(next.Spec) : PullPolicy.Never,
             RegistryAuth = mayPull ? PullCredentials.For(manager.State, next, container.Image) : "",
         };
-        try
-        {
-            await using var stream = await manager.Streams.OpenAsync(copy.NodeId, request, ct);
-            return await FrameStream.ReadFrameAsync<ImageFilesReport>(stream, ImageFilesReport.MaxBytes, ct);
-        }
-        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
-            or OperationCanceledException)
-        {
-            return null;
-        }
+        return await manager.Streams.QueryAsync<ImageFilesReport>(copy.NodeId, request, ct);
     }
 }

@@ -13,15 +13,12 @@ internal static class MoveChecks
         var binds = await new MovedBindMounts(manager.Streams, manager.Time).FindProblemsAsync(manager.State, move, ct);
         if (binds.Find(problem => problem.PreventsMove) is { } obstacle)
             throw ApiException.Conflict($"cannot move the volume: {obstacle.Text}");
-        return [.. WarningsOf(manager.State, move), .. binds.Select(problem => problem.Text)];
-    }
-
-    private static IEnumerable<string> WarningsOf(StateSnapshot state, VolumeMove move)
-    {
-        var catalog = new BackupCatalog(state);
-        foreach (var name in move.Volumes.Select(EngineNames.DisplayName))
-            if (catalog.PolicyOf(state.Scope ?? "", name)?.Settings.Repository is { IsFolder: true } repository)
-                yield return $"the backups of volume {name} stay in {repository.Location} on node {move.SourceName}: "
-                    + $"unless {move.TargetName} mounts the same folder, copy it there";
+        var backups =
+            from name in move.Volumes.Select(EngineNames.DisplayName)
+            let repository = new BackupCatalog(manager.State).PolicyOf(manager.Namespace, name)?.Settings.Repository
+            where repository is { IsFolder: true }
+            select $"the backups of volume {name} stay in {repository.Location} on node {move.SourceName}: unless "
+                + $"{move.TargetName} mounts the same folder, copy it there";
+        return [.. backups, .. binds.Select(problem => problem.Text)];
     }
 }

@@ -25,7 +25,8 @@ internal static class MultiWriterWarnings
         var values = defaults.Data ?? (state.ServiceNamed(spec.Name) is { } old ? state.DataOf(old) : new());
         var awaitsNode = !values.ServersFailOver && !ServiceOptions.Exclusive.Of(spec)
             && DatabaseServers.KindOf(spec.Template.Container) is not (DatabaseKind.None or DatabaseKind.Redis);
-        if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec) && !awaitsNode)
+        if (!claims.IsEmpty && VolumeDrivers.IsRemote(mount.Volume?.Driver)
+            && !ExclusiveServices.IsOnePerSlot(spec) && !awaitsNode)
             yield return $"{prefix}if its node is cut off, a second {writer} starts on the shared {data} while "
                 + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
@@ -62,44 +63,7 @@ internal static class MultiWriterWarnings
             yield return warning;
     }
 
-    /// <summary>Covers the services that no claim keeps apart. Either may be a database, or only a tool.</summary>
-    /// <param name="old">the service before the update; null for a new one</param>
-    /// <returns>a warning if the service begins to share a data directory with another one, or null</returns>
-    public static string? OfOtherService(StateSnapshot state, ServiceSpec spec, Service? old)
-    {
-        var before = old is null ? [] : MayBeClaimed(old.Spec);
-        var warnings =
-            from files in MayBeClaimed(spec)
-            where !before.Any(used => used.Location == files.Location)
-            from other in state.AllNamespaces.Services.Values
-            where other.Id != old?.Id && other.Spec.Template.HasMounts()
-                && MayBeClaimed(other.Spec).Any(used => files.ConflictsWith(used, isSameService: false))
-                && !AreKeptApart(other) && SecondWriters.MayShareNode(state, other.Spec, spec)
-            select $"{spec.Name} and {WriterClaims.NameOf(other, spec.Namespace)} both write to the data directory on "
-                + $"{files.Text}, which two database servers would corrupt: use another one, or mount it read-only";
-        return warnings.FirstOrDefault();
-
-        bool AreKeptApart(Service other) => ExcludesAll(spec, DefaultsAdmission.Expected(state, spec))
-            && ExcludesAll(other.Spec, WriterClaims.DefaultsOf(state, other));
-    }
-
-    private static bool ExcludesAll(ServiceSpec spec, ResolvedDefaults defaults) =>
-        SingleWriter.ClaimsOf(spec, defaults).Any(claim => claim.Scope == ClaimScope.All);
-
-    /// <summary>The claims that the service would have if its image were a database. A known image name stands in for
-    /// the real one, so that only the label, the mounts, the command and the environment decide.</summary>
-    private static ClaimedFiles[] MayBeClaimed(ServiceSpec spec)
-    {
-        var container = spec.Template.Container with { Image = "postgres" };
-        var asDatabase = spec with { Template = spec.Template with { Container = container } };
-        return SecondWriters.FilesOf(spec, ImageDefaults.Of(asDatabase));
-    }
-
-    private static bool IsRemoteVolume(Mount mount) => mount.Type == MountType.Volume
-        && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BindPathOf(mount.Volume?.Driver) is null;
-
     /// <summary>A source that is templated with the task's ID or name gives each task its own data.</summary>
-    private static bool IsSharedData(Mount mount) => MountContents.MayContainData(mount.Source)
-        && !mount.Source.Contains(".Task.ID", StringComparison.Ordinal)
-        && !mount.Source.Contains(".Task.Name", StringComparison.Ordinal);
+    private static bool IsSharedData(Mount mount) =>
+        MountContents.IsData(mount.Source) && !VolumeMounts.IsPerTask(mount);
 }

@@ -85,10 +85,20 @@ internal static class SecondWriters
         var revision = changes.Select(change => change.Value).OfType<ServiceRevision>()
             .FirstOrDefault(item => item.ServiceId == service.Id && item.Number == service.Revision);
         var stored = revision is null ? state.DefaultsOf(service) : RevisionDefaults.Of(revision);
+        if (state.Service(service.Id) is null)
+            stored = ReportedClaims.AddTo(stored, service.Spec, ClaimOfSameImage(state, service.Spec));
         var defaults = WriterClaims.Complete(state, service.Id, service.Spec, stored);
         var copies = holder is null ? [] : CopiedClaims.From(holder, [held!], service.Spec, defaults);
         return FilesOf(service.Spec, defaults with { Claims = defaults.Claims.AddRange(copies) });
     }
+
+    /// <summary>A new service has no task yet, but one of another service may have shown what the image is.</summary>
+    private static WriterClaim? ClaimOfSameImage(StateSnapshot state, ServiceSpec spec) => (
+        from task in state.In(spec.Namespace).TasksWithClaim.Values
+        where state.SpecOf(task).Template.Container is var used && used.Image == spec.Template.Container.Image
+            && !used.Env.Concat(spec.Template.Container.Env).Except(used.Env.Intersect(spec.Template.Container.Env))
+                .Any(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal))
+        select ReportedClaims.Of(state, task.ServiceId, spec)).OfType<WriterClaim>().FirstOrDefault();
 
     private static bool WouldReplicasBeginToShare(
         StateSnapshot state, Service service, ClaimedFiles files, bool hadClaim)

@@ -31,30 +31,22 @@ internal static class SharedCopyWarnings
         }
         if (state.Nodes.Count <= 1 || VolumeMounts.IsPerSlot(mount))
             yield break;
-        var others = state.Services.Values.Where(other => other.Id != old?.Id && Mounts(other.Spec, mount)).ToList();
-        var hasOneCopy = copies.Any(copy => copy.IsBound) || others.Exists(
-            other => other.Spec.Template.AllMounts()
+        var hasOneCopy = copies.Any(copy => copy.IsBound) || state.Services.Values.Any(other => other.Id != old?.Id
+            && other.Spec.Template.AllMounts()
                 .Any(used => used.Source == mount.Source && ReplicaSharing.IsShared(state, other, used)));
-        var confined = others.Select(other => other.Spec).Where(_ => sharesCopy && isNew);
-        foreach (var user in (hasOneCopy ? confined.Prepend(spec) : confined).Where(user => IsConfined(state, user)))
-            yield return $"the replicas of {user.Name} need several nodes, but volume {volume} has one copy, so only "
-                + $"those on its node start. {Advice(user)}";
+        var advice = $"For a separate copy on each node, give {spec.Name} the label "
+            + $"{ServiceOptions.VolumeFailover.Label}=true";
+        if (hasOneCopy && ReplicaSharing.NeedsSeveralNodes(spec)
+            && VolumeFailover.Of(state, spec) == FailoverPolicy.Never)
+            yield return $"the replicas of {spec.Name} need several nodes, but volume {volume} has one copy, so only "
+                + $"those on its node start. {advice}";
         if (sharesCopy && isNew && spec.UsesHostNetwork() && !ContainerOptions.IsSingleCopy(mount))
             yield return $"the replicas of {spec.Name} share volume {volume}, so they run on one node and cannot "
-                + $"listen on the same port of the host network. {Advice(spec)}";
+                + $"listen on the same port of the host network. {advice}";
     }
 
     /// <param name="state">before the spec is stored</param>
     public static bool SharesOneCopy(StateSnapshot state, ServiceSpec spec, Mount mount) =>
         DefaultsAdmission.Expected(state, spec) is var defaults
         && ReplicaSharing.IsShared(state, spec, defaults.Data!, () => defaults, mount);
-
-    private static bool Mounts(ServiceSpec spec, Mount volume) =>
-        spec.Template.HasMounts() && spec.Template.AllMounts().Any(mount => mount.Source == volume.Source);
-
-    private static bool IsConfined(StateSnapshot state, ServiceSpec spec) => !spec.Mode.IsGlobal
-        && ReplicaSharing.NeedsSeveralNodes(spec) && VolumeFailover.Of(state, spec) == FailoverPolicy.Never;
-
-    private static string Advice(ServiceSpec spec) =>
-        $"For a separate copy on each node, give {spec.Name} the label {ServiceOptions.VolumeFailover.Label}=true";
 }

@@ -6,8 +6,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Maps volumes to DTOs. Each <see cref="Volume"/> record is one node's copy of a named volume. A copy is
-/// active unless another copy has replaced it, which makes it stale, or it is being removed.</summary>
+/// <summary>Maps volumes to DTOs.</summary>
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
@@ -62,7 +61,6 @@ internal sealed class VolumeView(StateSnapshot state)
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
         Advice = volume.IsActive ? AdviceFor(volume) : AdviceForInactive(volume),
-        OlderNodeWarning = CurrentCopies.OutdatedNodeWarning(state.Node(volume.NodeId), volume.Name),
     };
 
     private bool FailsOver(ServiceTask task, Volume volume) => task.PinnedNode is null

@@ -19,8 +19,6 @@ internal static class VolumeWarnings
             yield break;
         foreach (var warning in MultiWriterWarnings.Of(state, spec).Concat(MultiWriterWarnings.OfClaims(state, spec)))
             yield return warning;
-        if (MultiWriterWarnings.OfOtherService(state, spec, old) is { } secondDatabaseServer)
-            yield return secondDatabaseServer;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;

@@ -18,10 +18,10 @@ internal sealed class MovedBindMounts(INodeStreams streams, TimeProvider clock)
         foreach (var mounts in binds.GroupBy(mount => mount.Source))
         {
             var request = new PathStreamRequest { Paths = [mounts.Key] };
-            var target = await NodePaths.QueryAsync(streams, move.Target!.Value, request, deadline.Token);
+            var target = await streams.QueryAsync<PathReport>(move.Target!.Value, request, deadline.Token);
             if (target is not { HasAll: false })
                 continue;
-            var source = await NodePaths.QueryAsync(streams, move.Source, request, deadline.Token);
+            var source = await streams.QueryAsync<PathReport>(move.Source, request, deadline.Token);
             if (source is not null && BindProblem.Of(mounts, source, target, move.TargetName) is { } problem)
                 problems.Add(problem);
         }

@@ -5,8 +5,6 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>Builds the volume part of the task assignments and removal requests that an agent receives. Pure.</summary>
-/// <remarks>A copy is the Docker volume that holds a volume's data on one node. Tasks use the node's active copy. A
-/// bound folder is the source of a bind mount whose files keep the service on its node.</remarks>
 internal static class AssignedVolumes
 {
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)

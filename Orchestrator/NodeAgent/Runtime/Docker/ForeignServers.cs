@@ -93,7 +93,7 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
     private static bool Overlap(DataDirectory one, DataDirectory other)
     {
         var (first, second) = (one.Location(), other.Location());
-        return MountSources.AreNested(first.Source + first.Path, second.Source + second.Path);
+        return MountSources.Overlap(first.Source + first.Path, second.Source + second.Path);
     }
 
     private static Mount MountOf(

@@ -2,6 +2,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Api.Upgrades;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
@@ -74,11 +75,26 @@ internal sealed class DeploymentPlanner(
             RenamedData.Check(changes);
             AddressPorts.Warn(changes);
         }
+        if (!changes.Manager.IsSubmission)
+            await Task.WhenAll(changes.Services.Select(change => ReadVolumesAsync(changes, change, ct)));
+        await Task.WhenAll(changes.Services.Where(change => change.Stored is not null).Select(async change =>
+            change.ReplacedPath =
+                await ChangedPaths.FindReplacedAsync(changes.Manager, change.Stored!, changes.IsProjectPath, ct)));
         changes.ReportUndeclared();
         changes.Warnings.AddRange(
             from change in changes.Services
             let status = change.Stored?.UpdateStatus
             where status?.Reason == UpdateReason.Unverified
             select $"the last update of service {change.Name} has the status: {status.Message}");
+    }
+
+    /// <summary>The tasks report the volumes of an image that is already deployed.</summary>
+    private async Task ReadVolumesAsync(StackChanges changes, ServiceChange change, CancellationToken ct)
+    {
+        var image = change.Desired.TaskTemplate!.ContainerSpec!.Image ?? "";
+        if (image != change.Stored?.Spec.Template.Container.Image
+            && (changes.Document.ResolveImages != StackImages.Never || changes.BuiltImages.ContainsKey(image)))
+            change.DeclaredVolumes =
+                await new ComposeTranslation(changes, _lookups).LookUpAsync(image, change, ct) ?? [];
     }
 }

@@ -91,11 +91,18 @@ internal sealed class PlanReport(
         change.Id = service.Stored?.Key;
         change.Images = [.. service.Desired.TaskTemplate.Containers().Select(container => container.Image ?? "")];
         change.Fields = result.Change?.Changes;
-        change.Defaults = result.Change?.Defaults ?? result.Placement?.Defaults;
+        var ofImage = error is null && _after.ServiceNamed(service.Name) is { } next
+            ? MountValuesMapper.OfImage(_after, next, service.DeclaredVolumes)
+            : [];
+        var defaults = result.Change?.Defaults ?? result.Placement?.Defaults ?? [];
+        change.Defaults = Wire.OrNull([.. defaults.Concat(ofImage.ExceptBy(defaults.Select(SettingOf), SettingOf))]);
         var isSkipped = oneShots.Any(one => one.Service == change.Name && one.Action == OneShotVerdictDto.Skip);
         change.Resumes = service.Resumes && !isSkipped;
         if (result.Change is { Changes.Count: 0 } && !service.Resumes)
             change.Action = service.RegistryAuth is not null ? StackChangeDto.Refresh : StackChangeDto.None;
+        if (service.ReplacedPath is { } path && result.Change is { Replaced: 0 })
+            changes.Warnings.Add($"{path} was deleted or replaced, and a task still mounts the old one. To mount it "
+                + $"again: swarmnet service update --force {change.Name}{Namespaces.Flag(changes.Manager.Namespace)}");
         var image = change.Images[0].Split("@sha256:")[0];
         change.Summary = result switch
         {
@@ -109,6 +116,8 @@ internal sealed class PlanReport(
                 $"{image}, {plan.Placed} of {Tasks(plan.Tasks)} can be scheduled now: {plan.Next.Reason}",
             _ => image,
         };
+
+        static string SettingOf(DefaultDto item) => item.Setting;
 
         static string Tasks(int count) => count == 1 ? "1 task" : $"{count} tasks";
     }

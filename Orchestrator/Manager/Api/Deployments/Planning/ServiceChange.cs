@@ -2,6 +2,7 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Deployments.Planning;
 
@@ -39,6 +40,12 @@ internal sealed class ServiceChange
 
     /// <summary>The spec of <see cref="Stored"/>.</summary>
     public ServiceSpecDto? Current => Stored is null ? null : field ??= _changes.SpecOf(Stored);
+
+    /// <summary>The <c>VOLUME</c> paths of the desired image, if a preview has read them.</summary>
+    public IReadOnlyList<string> DeclaredVolumes { get; set; } = [];
+
+    /// <inheritdoc cref="ChangedPaths.FindReplacedAsync"/>
+    public string? ReplacedPath { get; set; }
 
     public string Subject => StackChanges.OriginOf(Desired.Labels) ?? $"services.{Planned.Key ?? Name}";
 

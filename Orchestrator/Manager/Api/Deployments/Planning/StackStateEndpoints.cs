@@ -37,7 +37,7 @@ internal sealed class StackStateEndpoints(ApiContext context)
             ],
             Secrets =
                 caller.Has(new(Verb.Read, "secret")) ? FilesOf(state.Secrets.Values.Where(objects.Owns), caller) : [],
-            Paths = new PathEndpoints(context).List(state, manager.Namespace, stack),
+            Paths = new PathEndpoints(context).List(state, stack),
             Volumes = caller.Has(new(Verb.Read, "volume"))
                 ? [.. new VolumeView(state).Describe(state.ManagedVolumes).Select(volume => volume.Name)]
                 : null,

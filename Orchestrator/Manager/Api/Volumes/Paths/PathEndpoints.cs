@@ -30,40 +30,23 @@ internal sealed class PathEndpoints(ApiContext context)
         new UploadCheckEndpoint(context).Map(routes);
     }
 
-    private Task ListAsync(HttpContext http)
-    {
-        var manager = context.RequireManager(http);
-        var list = List(manager.State, manager.Namespace, http.Argument("stack"));
-        return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
-    }
+    private Task ListAsync(HttpContext http) =>
+        RespondAsync(http, List(context.RequireManager(http).State, http.Argument("stack")));
 
-    public BoundPathsDto List(StateSnapshot state, string ns, string stack)
+    /// <param name="state">the view of a namespace</param>
+    public BoundPathsDto List(StateSnapshot state, string stack) => new()
     {
-        var copies = PathCopies.All(state.In(ns)).ToList();
-        var bound = copies.SelectMany(PathCopies.ServiceNames).ToHashSet();
-        return new()
-        {
-            Paths = PathsOf(BindingsOf(copies)),
-            AcceptsUploads = true,
-            Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state.In(ns), stack) : null,
-            RemovedWriters = // removed services that had writable host paths without a record
-            [
-                .. from record in state.Placements.Values
-                   where record.Namespace == ns && !record.Nodes.IsEmpty && !bound.Contains(record.DisplayName)
-                   where state.ServiceNamed(record.DisplayName) is null
-                   select record.DisplayName,
-            ],
-        };
-    }
+        Paths = PathsOf(BindingsOf(PathCopies.All(state))), AcceptsUploads = true,
+        Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state, stack) : null,
+    };
 
     /// <summary>Lists the paths for a drain. That needs a cluster-wide role, so all namespaces are visible.</summary>
     private Task ListForNodeAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id")).Id;
-        return RespondAsync(
-            http, BindingsOf(PathCopies.All(state).Where(copy => copy.NodeId == node)),
-            [.. PathDiagnosis.WarningsFor(state, node)]);
+        var paths = PathsOf(BindingsOf(PathCopies.All(state).Where(copy => copy.NodeId == node)));
+        return RespondAsync(http, new() { Paths = paths, Warnings = [.. PathDiagnosis.WarningsFor(state, node)] });
     }
 
     private async Task SearchAsync(HttpContext http)
@@ -84,8 +67,7 @@ internal sealed class PathEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
-        var pins = await PinAsync(manager, request, http.RequestAborted);
-        await Respond.JsonAsync(http, pins, PathJson.Wire.BoundPathsDto);
+        await RespondAsync(http, await PinAsync(manager, request, http.RequestAborted));
     }
 
     public async Task<BoundPathsDto> PinAsync(ManagerContext manager, PathBindRequestDto request, CancellationToken ct)
@@ -95,7 +77,8 @@ internal sealed class PathEndpoints(ApiContext context)
         var isKnown = !manager.Caller.Has(new Permission(Verb.Use, HostPermissions.Mount)) || request.Local
             || sources.TrueForAll(
                 path => PathCopies.Around(manager.State, manager.Namespace, path).Any(copy => copy.IsCreated));
-        var facts = await manager.PathSearch.ExamineEachAsync(manager, isKnown ? [] : sources, ct);
+        await manager.PathSearch.ExamineEachAsync(manager, isKnown ? [] : sources, ct);
+        var facts = manager.PathSearch.Known.Where(pair => !isKnown && sources.Contains(pair.Key)).ToDictionary();
         ProjectBinder binder = null!;
         await manager.CommitAsync(state =>
         {
@@ -127,7 +110,7 @@ internal sealed class PathEndpoints(ApiContext context)
             bindings = reset.BindTo(Lookups.Node(state, node));
             return reset.Changes;
         }, http.RequestAborted);
-        await RespondAsync(http, bindings, []);
+        await RespondAsync(http, new() { Paths = PathsOf(bindings) });
     }
 
     /// <summary>The request's services, each with the listed paths that it mounts. A path's name is its relative
@@ -163,10 +146,8 @@ internal sealed class PathEndpoints(ApiContext context)
         .OrderByDescending(copy => copy.Meta.CreatedAt)
         .SelectMany(PathCopies.ServiceNames, (copy, service) => (copy, service));
 
-    private Task RespondAsync(
-        HttpContext http, IEnumerable<(Volume Copy, string Service)> bindings, IReadOnlyList<string> warnings) =>
-        Respond.JsonAsync(
-            http, new BoundPathsDto { Paths = PathsOf(bindings), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+    private static Task RespondAsync(HttpContext http, BoundPathsDto paths) =>
+        Respond.JsonAsync(http, paths, PathJson.Wire.BoundPathsDto);
 
     private List<BoundPathDto> PathsOf(IEnumerable<(Volume Copy, string Service)> bindings) =>
     [

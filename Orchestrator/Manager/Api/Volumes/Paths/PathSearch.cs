@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Admission;
 using Orchestrator.Manager.Leader.Volumes;
@@ -42,21 +44,29 @@ internal sealed class PathSearch
         };
     }
 
-    public async Task<Dictionary<string, PathFacts>> ExamineEachAsync(
-        ManagerContext manager, List<string> paths, CancellationToken ct)
+    /// <summary>Examines the host paths that one write of a service adds. Admission refuses the write of a caller who
+    /// may not mount them.</summary>
+    /// <param name="stored">null for a new service</param>
+    public async Task ExamineNewAsync(ManagerContext manager, ServiceSpec spec, Service? stored, CancellationToken ct)
     {
-        if (paths.FindAll(path => !Known.ContainsKey(path)) is [_, ..] unknown)
-            await ForEachAsync(
-                unknown, MaxParallelPaths, async path => Known[path] = await ExamineAsync(manager, [path], ct));
-        return paths.ToDictionary(path => path, path => Known[path]);
+        if (!spec.Template.HasMounts() || !manager.Caller.Has(new Permission(Verb.Use, HostPermissions.Mount)))
+            return;
+        spec = spec with { Name = stored?.Spec.Name ?? spec.Name, Namespace = manager.Namespace };
+        var created = new BindSourceCreation(manager.State, spec, stored).ToExamine;
+        await ExamineEachAsync(manager, [.. MountTable.NewHostPaths(manager.State, spec).Union(created)], ct);
     }
 
+    public Task ExamineEachAsync(ManagerContext manager, List<string> paths, CancellationToken ct) => ForEachAsync(
+        paths.Except(Known.Keys), MaxParallelPaths,
+        async path => Known[path] = await ExamineAsync(manager, [path], ct));
+
     /// <summary>Whether a bound path is as it was when its record began, so that no task has put data there.</summary>
-    public static async Task<bool> IsUnchangedAsync(ManagerContext manager, string path, CancellationToken ct)
+    /// <param name="mounted">where the node reaches the folder, if the path leads to another one now</param>
+    public static async Task<bool> IsUnchangedAsync(
+        ManagerContext manager, string path, CancellationToken ct, string? mounted = null)
     {
         var state = manager.State;
-        if (PathCopies.Around(state, manager.Namespace, path).Where(copy => copy.HostPath!.Source == path).ToList()
-            is not [var copy])
+        if (PathCopies.At(state, manager.Namespace, path).ToList() is not [var copy])
             return false;
         var mountPoints =
             from service in copy.ServiceNames().Select(state.ServiceNamed).OfType<Service>()
@@ -66,12 +76,12 @@ internal sealed class PathSearch
             select PathNames.RelativePath(MountSources.Normalize(outer.Target), MountSources.Normalize(inner.Target));
         var request = new PathStreamRequest
         {
-            Paths = [path], Period = manager.Time.GetUtcNow() - copy.Meta.CreatedAt,
+            Paths = [mounted ?? path], Period = manager.Time.GetUtcNow() - copy.Meta.CreatedAt,
             MountPoints = [.. mountPoints.OfType<string>().Where(point => point.Length > 0)],
         };
         using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);
-        var report = await NodePaths.QueryAsync(manager.Streams, copy.NodeId, request, lifetime.Token);
-        return report is { IsUnchanged: true };
+        return await manager.Streams.QueryAsync<PathReport>(copy.NodeId, request, lifetime.Token)
+            is { IsUnchanged: true };
     }
 
     /// <summary>Each node reports on the paths together.</summary>
@@ -88,7 +98,7 @@ internal sealed class PathSearch
             MaxParallel,
             async node =>
             {
-                if (await NodePaths.QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
+                if (await manager.Streams.QueryAsync<PathReport>(node.Id, request, lifetime.Token) is { } report)
                     reports[node.Id] = report;
                 else if (lifetime.Token.IsCancellationRequested)
                     _silent[node.Id] = true;

@@ -49,8 +49,11 @@ internal sealed class ProjectBinder(
                 && state.ServiceNamed(spec.Name) is null)
                 Warnings.Add($"{spec.Name} runs on several nodes, so {paths[0].Source} is bound to none: each node "
                     + "needs its own copy. For a file, use a config instead");
-        foreach (var group in GroupsOf(services.FindAll(service => !ReplicaSharing.NeedsSeveralNodes(service.Spec))))
+        services.RemoveAll(service => ReplicaSharing.NeedsSeveralNodes(service.Spec));
+        while (services.Find(service => !service.Paths.IsEmpty) is { } first)
         {
+            var group = Graph.Reachable([first], one => services.Where(one.MustShareNodeWith), one => one.Spec.Name);
+            services.RemoveAll(service => group.Exists(one => ReferenceEquals(one, service)));
             // Those that have a node choose first, and then those that the fewest nodes suit.
             var members = group.Where(service => !service.Paths.IsEmpty && !StaysUnbound(service))
                 .OrderBy(service => (OwnCopyOf(service) is null, Eligible([service]).Count()));
@@ -59,22 +62,6 @@ internal sealed class ProjectBinder(
         }
         _paths.Prune(ns);
         return _paths.Changes;
-    }
-
-    private static IEnumerable<List<ProjectService>> GroupsOf(List<ProjectService> remaining)
-    {
-        while (remaining.Find(service => !service.Paths.IsEmpty) is { } first)
-        {
-            remaining.Remove(first);
-            List<ProjectService> group = [first];
-            for (var at = 0; at < group.Count; at++) // a breadth-first search
-            {
-                var isLinked = remaining.ToLookup(group[at].MustShareNodeWith);
-                group.AddRange(isLinked[true]);
-                remaining = [.. isLinked[false]];
-            }
-            yield return group;
-        }
     }
 
     private void Bind(ProjectService service, List<ProjectService> group)
@@ -90,22 +77,19 @@ internal sealed class ProjectBinder(
             Warnings.Add($"{spec.Name} and {separate.ServiceNames().First()} mount the same path, but constraints or "
                 + $"volumes keep them on nodes {hostname} and {separate.Hostname}: they will not see each other's "
                 + "files");
-        if (own is null && state.Nodes.Count > 1 && Bindings.Find(other => other.Copy.NodeId == id
-            && group.Exists(peer => peer.Spec.Name == other.Service && LookLikeReplicas(peer.Spec, spec))).Service
-            is { } name)
-            Warnings.Add($"{spec.Name} and {name} both run on node {hostname}, which has {service.Paths[0].Source}, so "
-                + "they fail together. To spread them, use a config instead");
+        if (own is null && state.Nodes.Count > 1 && group.Find(peer => LookLikeReplicas(peer.Spec, spec)
+            && Bindings.Exists(other => other.Copy.NodeId == id && other.Service == peer.Spec.Name)) is { } member)
+            Warnings.Add($"{spec.Name} and {member.Spec.Name} both run on node {hostname}, which has "
+                + $"{service.Paths[0].Source}, so they fail together. To spread them, use a config instead");
         foreach (var path in service.Paths)
             Bindings.Add((_paths.Bind(spec.Namespace, spec.Name, path, id, hostname, isUsed: false), spec.Name));
     }
 
     /// <summary>The same image with separate volumes at one path suggests members of one database cluster.</summary>
-    private static bool LookLikeReplicas(ServiceSpec first, ServiceSpec second)
-    {
-        var (one, other) = (first.Template.Container, second.Template.Container);
-        return one.Image == other.Image && one.Mounts.Where(VolumeMounts.IsLocal)
-            .Any(own => other.Mounts.Any(mount => mount.Target == own.Target && mount.Source != own.Source));
-    }
+    private static bool LookLikeReplicas(ServiceSpec one, ServiceSpec other) =>
+        one.Template.Container.Image == other.Template.Container.Image
+        && one.Template.Container.Mounts.Where(VolumeMounts.IsLocal).Any(own =>
+            other.Template.Container.Mounts.Any(mount => mount.Target == own.Target && mount.Source != own.Source));
 
     /// <summary>A service stays on the node of its paths, even if its constraints exclude that node now. So does one
     /// that was removed, if it mounts one of them again, also from another checkout.</summary>
@@ -119,26 +103,9 @@ internal sealed class ProjectBinder(
     }
 
     /// <summary>The data of a service that has run without a record may be on any of its nodes.</summary>
-    private bool StaysUnbound(ProjectService service)
-    {
-        if (_stored[service.Spec.Name].Any())
-            return false;
-        if (NodesWithUnboundData(service).Skip(1).Any())
-            return true;
-        if (state.ServiceNamed(service.Spec.Name)?.Spec is not { } deployed
-            || ServiceOptions.VolumeFailover.Of(deployed))
-            return false;
-        return HostMount.AllOf(service.Spec).Where(mount => service.Paths.Any(path => path.Source == mount.Source))
-            .Any(mount => HostMount.AllOf(deployed).Any(
-                old => old.Mount.Target == mount.Mount.Target || MountSources.Overlap(old.Source, mount.Source)));
-    }
-
-    private IEnumerable<Node> NodesWithUnboundData(ProjectService service) =>
-        HostMount.AllOf(state.ServiceNamed(service.Spec.Name)?.Spec ?? service.Spec)
-            .Any(mount => !mount.Mount.ReadOnly && MountContents.MayContainData(mount.Source))
-        && !_stored[service.Spec.Name].Any(copy => copy.IsCreated)
-            ? PlacementRecords.NodesOf(state, service.Spec)
-            : [];
+    private bool StaysUnbound(ProjectService service) => !_stored[service.Spec.Name].Any()
+        && state.ServiceNamed(service.Spec.Name)?.Spec is { } deployed && !ServiceOptions.VolumeFailover.Of(deployed)
+        && HostMount.AllOf(deployed).Any(old => service.Paths.Any(path => path.Source == old.Source));
 
     /// <summary>The first node that the constraints allow: one with the service's own data, one with its paths, one
     /// with the data of its group, and then the one that most likely has the files.</summary>
@@ -151,11 +118,12 @@ internal sealed class ProjectBinder(
     }
 
     private IEnumerable<Node?> DataNodesOf(ProjectService service) => service.Volumes.SelectMany(state.CopiesOf)
-        .Where(copy => copy.IsBound).Select(copy => state.Node(copy.NodeId)).Concat(NodesWithUnboundData(service));
+        .Where(copy => copy.IsBound).Select(copy => state.Node(copy.NodeId))
+        .Concat(_stored[service.Spec.Name].Any() ? [] : PlacementRecords.NodesOf(state, service.Spec));
 
     /// <summary>Includes the service's absolute paths. Of the earlier guesses, only this deployment's count.</summary>
     private IEnumerable<Node?> PathNodesOf(ProjectService service) => HostMount.AllOf(service.Spec)
-        .SelectMany(mount => _paths.Around(service.Spec.Namespace, mount))
+        .Where(mount => MountContents.IsData(mount.Path)).SelectMany(one => _paths.Around(service.Spec.Namespace, one))
         .Where(copy => PathCopies.MayBeUsed(state, copy) || Bindings.Exists(one => one.Copy.Key == copy.Key))
         .OrderBy(copy => !copy.HostPath!.IsWritable).Select(copy => state.Node(copy.NodeId));
 

@@ -4,10 +4,9 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Archives;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
-using Orchestrator.Manager.Leader;
+using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
@@ -28,44 +27,24 @@ internal sealed class UploadCheckEndpoint(ApiContext context)
         if (upload.Volume is not [_, ..] name || name.Contains('/') || EngineNames.NamespaceOf(name).Length > 0)
             throw ApiException.Bad("Volume: expected the name of a volume");
         var state = manager.State;
-        List<Volume> copies =
-        [
-            .. from copy in state.CopiesOf(EngineNames.Of(manager.Namespace, name))
-               where copy is { IsActive: true, IsCreated: true }
-               where state.Node(copy.NodeId) is { IsOutdated: false }
-               select copy,
-        ];
+        var copies = state.CopiesOf(EngineNames.Of(manager.Namespace, name)).Where(
+            copy => copy is { IsActive: true, IsCreated: true } && state.Node(copy.NodeId) is { IsOutdated: false })
+            .ToList();
         using var deadline = new Deadline(NodeTimeout, manager.Time, http.RequestAborted);
         var reports = await Task.WhenAll(copies.Where(copy => state.Node(copy.NodeId)!.IsReady)
-            .Select(copy => QueryAsync(manager.Streams, copy, upload, deadline.Token)));
+            .Select(copy => manager.Streams.QueryAsync<UploadReport>(copy.NodeId, RequestFor(copy), deadline.Token)));
         // A lost node must not block a stack whose volume gets files with every deployment.
         if (copies.Count > 0 && reports.All(report => report is null) && !HasContent(state, upload.Secret))
             throw ApiException.Conflict($"node {copies[0].Hostname} has not reported whether volume {name} takes the "
                 + "local files, so they were not sent: deploy again when the node responds, or move the files away");
         var verdict = new UploadVerdictDto { HasOnlyData = reports.Any(report => report is { HasOnlyData: true }) };
         await Respond.JsonAsync(http, verdict, PathJson.Wire.UploadVerdictDto);
-    }
 
-    /// <returns>null if the node does not respond in time, or cannot read the volume</returns>
-    private static async Task<UploadReport?> QueryAsync(
-        INodeStreams streams, Volume copy, UploadCheckDto upload, CancellationToken ct)
-    {
-        var request = new UploadStreamRequest
+        UploadStreamRequest RequestFor(Volume copy) => new()
         {
             Volume = VolumeReference.To(copy), Folders = Wire.Strings(upload.Folders),
             Files = Wire.Strings(upload.Files),
         };
-        try
-        {
-            await using var stream = await streams.OpenAsync(copy.NodeId, request, ct);
-            await stream.CompleteWritesAsync(ct);
-            return await FrameStream.ReadFrameAsync<UploadReport>(stream, UploadReport.MaxBytes, ct);
-        }
-        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
-            or OperationCanceledException)
-        {
-            return null;
-        }
     }
 
     /// <summary>Whether an earlier upload is stored that has more than folders and empty files.</summary>
