@@ -68,6 +68,21 @@ internal sealed class BackupApiTests
     }
 
     [Test]
+    public async Task The_files_of_a_host_path_need_the_host_mount_permission()
+    {
+        const string Folder = "/swarmnet/v1/volume-backups/host-path.srv.shop";
+        Expect(200, await _host.PostAsync(Folder, Policy()));
+        Expect(200, await _deployer.PostAsync(Data, Policy()));
+        (string Path, string Body)[] requests =
+        [
+            (Folder, Policy()), ($"{Folder}/runs", "{}"), ($"{Folder}/restore", "{}"),
+            ($"{Data}/restore", """{"From":"host-path.srv.shop"}"""), ("/swarmnet/v1/volumes/host-path.srv.shop/move?node=b", "{}"),
+        ];
+        foreach (var (path, body) in requests)
+            Assert.That(Expect(403, await _deployer.PostAsync(path, body)).Message, Does.Contain("use host-mount"), path);
+    }
+
+    [Test]
     public async Task Secrets_need_the_permission_to_create_services_and_a_command_that_to_exec()
     {
         await _host.CreateRoleAsync("policies", "update:volume-backup");

@@ -65,7 +65,7 @@ public sealed class SuggestedCommandTests
     [Category("Slow")]
     public void Every_suggested_command_and_flag_exists()
     {
-        var suggestion = new Regex(@"(?:: |[Ss]ee |[Rr]un |with |use |\()'?swarmnet ([a-z][^"";,()'|\\\n]*)");
+        var suggestion = new Regex(@"(?:: |[Ss]ee |[Rr]un |with |use |&& |\()'?swarmnet ([a-z][^"";,()'&|\\\n]*)");
         var (count, wrong) = (0, new List<string>());
         foreach (var file in SourceTree.Product.Where(file => file.Text.Contains("swarmnet ", StringComparison.Ordinal)))
             foreach (Match match in suggestion.Matches(Regex.Replace(file.Text, @"""\s+\+ \$?""|// .*", "")))

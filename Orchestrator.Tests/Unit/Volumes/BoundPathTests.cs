@@ -89,7 +89,7 @@ internal sealed class BoundPathTests
         Assert.That((Cluster.State.Service(_shop.IdOf("db"))!.Spec.Template.Container.Mounts[0].Source, _shop.NodesOf("db")), Is.EqualTo((expected, "b")));
     }
 
-    [TestCase("", true), TestCase("moved", false), TestCase("empty", false), TestCase("unchanged", false)]
+    [TestCase("", true), TestCase("copied", true), TestCase("moved", false), TestCase("empty", false), TestCase("unchanged", false)]
     public async Task Another_path_in_the_same_checkout_does_not_leave_data_behind(string old, bool isRefused)
     {
         await _shop.DeployAsync(Database);
@@ -98,7 +98,8 @@ internal sealed class BoundPathTests
             Streams = new ScriptedNodes((_, request, stream) => ScriptedNodes.SendAsync(stream, new PathReport
             {
                 OnLocalDisk = true, IsUnchanged = old == "unchanged",
-                HasAll = ((PathStreamRequest)request).Paths is ["/srv/shop/pg"] ? old != "empty" : old == "moved",
+                HasAll = ((PathStreamRequest)request).Paths.All(
+                    path => path == "/srv/shop/pg" ? old is not ("empty" or "moved") : old is "moved" or "copied"),
             })),
         };
         var outcome = await _shop.RunAsync(

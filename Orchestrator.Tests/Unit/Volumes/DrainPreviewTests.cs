@@ -8,8 +8,9 @@ public sealed class DrainPreviewTests
     [TestCase("", true, "", "would move to another node, with its data", true)]
     [TestCase(Named, true, "", "cannot move, because its data is on this node", false)]
     [TestCase(Named, false, "--move-volumes", "would move to another node, with its data", true)]
-    [TestCase($"{Named} {Folder}", false, "--move-volumes", "cannot move its data: no node can take it", false)]
-    [TestCase(Folder, false, "--move-volumes", "cannot move, because its data is on this node", false)]
+    [TestCase($"{Named} {Folder}", false, "--move-volumes", "cannot move its data: path /srv/app moves only by name", false)]
+    [TestCase(Folder, false, "--move-volumes", "cannot move its data: path /srv/app moves only by name", false)]
+    [TestCase(Folder, false, "", "cannot move, because its data is on this node", false)]
     public async Task The_preview_says_what_the_drain_then_does(string mounts, bool hasImageVolume, string flag, string outcome, bool moves)
     {
         var moving = new MovingCluster();

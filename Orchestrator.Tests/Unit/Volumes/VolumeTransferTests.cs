@@ -46,6 +46,50 @@ public sealed class VolumeTransferTests
         Assert.That(await File.ReadAllTextAsync(_folder.Child("target/table")), Is.EqualTo("first"));
     }
 
+    [TestCase("source", "content/table"), TestCase("source/table", "content")]
+    public async Task A_folder_or_a_file_fills_a_managed_copy_without_its_neighbours(string path, string copied)
+    {
+        File.CreateSymbolicLink(_folder.Child("source/link"), _folder.Child("secret"));
+        await File.WriteAllTextAsync(_folder.Child("secret"), "outside");
+        Assert.That((await MoveAsync(new() { Folder = _folder.Child(path) })).Error, Is.Null);
+        Assert.That(await File.ReadAllTextAsync(_folder.Child($"target/{copied}")), Is.EqualTo("first"));
+        Assert.That(Directory.GetFileSystemEntries(_folder.Child("target")), Has.Length.EqualTo(1));
+        Assert.That(path != "source" || new FileInfo(_folder.Child("target/content/link")).LinkTarget is not null);
+    }
+
+    [TestCase("link", ""), TestCase("link/db", ""), TestCase("", "link"), TestCase("", "link/db")]
+    public async Task No_link_that_a_task_can_plant_leads_out_of_the_folder(string subpath, string inner)
+    {
+        Directory.CreateDirectory(_folder.Child("outside/db"));
+        Directory.CreateSymbolicLink(_folder.Child("source/link"), _folder.Child("outside"));
+        var status = await MoveAsync(new() { Folder = _folder.Child("source"), Subpath = subpath, Inner = inner.Length > 0 ? [inner] : [] });
+        Assert.That(status.Error, Does.Contain("link is a special file, or a symbolic link"));
+    }
+
+    [Test]
+    public async Task A_path_over_its_limit_fails_before_the_copy()
+    {
+        Assert.That((await MoveAsync(new() { Folder = _folder.Child("source"), MaxBytes = 4 })).Error, Does.Contain("moves only by name"));
+        Assert.That(_folder.Child("target"), Does.Not.Exist);
+    }
+
+    [Test]
+    public async Task A_move_back_keeps_the_path_its_link_and_every_earlier_folder()
+    {
+        Directory.CreateDirectory(_folder.Child("shared/data"));
+        await File.WriteAllTextAsync(_folder.Child("shared/data/table"), "old");
+        Directory.CreateSymbolicLink(_folder.Child("data"), "shared/data");
+        var target = new PathPlace { Folder = _folder.Child("data"), Suffix = ".swarmnet-1" };
+        for (var attempt = 0; attempt < 2; attempt++)
+            Assert.That((await MoveAsync(new() { Folder = _folder.Child("source") }, target)).Error, Is.Null);
+
+        Assert.That(await File.ReadAllTextAsync(_folder.Child("data/table")), Is.EqualTo("first"));
+        Assert.That(
+            Directory.GetDirectories(_folder.Child("shared")).Order(StringComparer.Ordinal)
+                .Select(path => $"{Path.GetFileName(path)} {File.ReadAllText($"{path}/table")}"),
+            Is.EqualTo(["data first", "data.swarmnet-1 old", "data.swarmnet-1-2 first"]));
+    }
+
     [Test]
     public async Task A_target_without_space_fails_before_any_data_is_sent()
     {
@@ -104,10 +148,17 @@ public sealed class VolumeTransferTests
         Task IdleAsync() => Eventually.True("the end of a step", () => transfer.Status is { IsBusy: false } or { Error: not null });
     }
 
-    private static TransferEnd EndOf(string node, string directory) => new(new(node), node, new()
+    private static TransferEnd EndOf(string node, string directory, PathPlace? place = null) => new(new(node), node, new()
     {
-        Move = "move", IsReceiver = node == "b", Volumes = [new() { Name = "data", EngineName = directory }],
+        Move = "move", IsReceiver = node == "b", Volumes = [new() { Name = "data", EngineName = directory, Place = place }],
     });
+
+    private async Task<TransferStatus> MoveAsync(PathPlace source, PathPlace? target = null)
+    {
+        await using var transfer = new TransferRelay(
+            _nodes, EndOf("a", "source", source), EndOf("b", "target", target), TimeProvider.System, () => { });
+        return await RunAsync(transfer, TransferCommand.Start, TransferCommand.Pass, TransferCommand.FinalPass);
+    }
 
     private TransferRelay Open() => new(_nodes, EndOf("a", "source"), EndOf("b", "target"), TimeProvider.System, () => { });
 

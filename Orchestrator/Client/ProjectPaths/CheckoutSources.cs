@@ -24,7 +24,7 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
                 from path in earlier
                 where path.Writable && plan.Services.All(service => service.Spec.Name != path.Service)
                 select path.Name).OrderBy(PathNames.DepthOf).ToList();
-        List<string> warnings = [];
+        List<string> warnings = [], moved = [];
         foreach (var (source, name) in plan.ProjectPaths.Where(pair => mounts.Contains(pair.Key)))
         {
             if (earlier.Where(path => PathNames.Overlap(path.Name, name)).MinBy(path => path.Name != name)
@@ -33,14 +33,17 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
             // A path inside a written folder shows that folder's data, even if it is mounted read-only.
             var folder = written.Find(outer => PathLayout.IsAtOrBelow(name, outer));
             var (from, to) = (SourceOf(folder ?? name, old.Name, old.Source), SourceOf(folder ?? name, name, source));
-            if (from == to || await MaySwitchAsync(old, from, to, folder, ct))
+            if (old.Volume is not null)
+                moved.Add($"{name} -> volume {old.Volume} on node {old.Node}");
+            if (from == to || (old.Volume is null && await MaySwitchAsync(old, from, to, folder, ct)))
                 continue;
             var kept = SourceOf(name, old.Name, old.Source);
-            warnings.Add($"{name} stays at {kept} on {(old.Node.Length == 0 ? "its node" : $"node {old.Node}")}. To "
-                + $"use {source} instead, move the data there and deploy on that node.");
+            if (old.Volume is null)
+                warnings.Add($"{name} stays at {kept} on {(old.Node.Length == 0 ? "its node" : $"node {old.Node}")}. "
+                    + $"To use {source} instead, move the data there and deploy on that node.");
             foreach (var mount in mounts[source])
                 mount.Source = kept;
-            plan = plan with
+            plan = plan.WithBackupOf(source, PathNames.OfHostPath(kept), kept) with
             {
                 ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(kept, name),
                 LocalFolders = plan.LocalFolders.Remove(source), // so that no folder is created there
@@ -48,6 +51,9 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
         }
         if (_conflicts.Count > 0)
             throw Refusal(plan.Folder);
+        if (moved.Count > 0)
+            cli.Error.WriteLine(string.Join("\n  ", moved.Prepend(
+                "These paths have moved, and get no local files. If tasks only read a file, add :ro.")));
         cli.Warn(warnings);
         return plan;
     }

@@ -23,8 +23,8 @@ internal static class EarlierFolders
                 Service = spec.Name!, Source = source, Writable = !mount.ReadOnly,
                 Name = NameOf(plan, source, record?.Name ?? ""),
             };
-        // The read-only paths of a removed service have no data.
-        var removed = records.Where(path => path is { Confirmed: true, Writable: true });
+        // The read-only folders of a removed service have no data.
+        var removed = records.Where(path => path is { Confirmed: true, Writable: true } or { Volume: not null });
         return [.. mounted.Concat(removed).Where(path => path.Name.Length > 0)];
     }
 

@@ -11,15 +11,17 @@ namespace Orchestrator.Client.ProjectPaths;
 internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPaths deployed, bool mayBind)
 {
     /// <param name="earlier">from <see cref="EarlierFolders"/></param>
-    public List<ProjectMount> MountsToConvert(IEnumerable<BoundPathDto> earlier)
+    public List<ProjectMount> MountsToConvert(List<BoundPathDto> earlier)
     {
         var mounts = ProjectMountsOf(plan);
         var paths = mounts.ConvertAll(mount => mount.ProjectPath);
         var volumePaths = deployed.OverlappingVolumePaths(paths);
 
-        var (newMounts, bindsAll) = (mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths)), BindsAllNewPaths());
+        var newMounts = mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths));
+        var bindsAll = BindsAllNewPaths(hasMoved: earlier.Exists(path => path.Volume is not null));
         // A project path that no container mounts is the "device" in a volume's driver_opts.
-        var onNodes = earlier.Select(path => path.Name).Concat(plan.ProjectPaths.Values.Except(paths)).ToHashSet();
+        var onNodes = earlier.Where(path => !BecomesUpload(path, mounts, earlier)).Select(path => path.Name)
+            .Concat(plan.ProjectPaths.Values.Except(paths)).ToHashSet();
         onNodes.UnionWith([.. newMounts.Where(NeedsFilesOfNode).Select(mount => mount.ProjectPath)]);
 
         // A parent or child of such a path must show the same files, so it stays a bind mount too. So do the parents
@@ -35,6 +37,22 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
             || (!HasKey(mount) && (bindsAll || (mayBind && IsAssumedOnEveryNode(mount))));
     }
 
+    /// <summary>A path that has moved gets the local files again as an upload, unless tasks may have written to it.
+    /// For a single file, its writers give that up with <c>:ro</c>.</summary>
+    private bool BecomesUpload(BoundPathDto path, List<ProjectMount> mounts, List<BoundPathDto> earlier)
+    {
+        var readers = mounts.FindAll(mount => PathNames.Overlap(mount.ProjectPath, path.Name));
+        if (path.Volume is null || readers.Exists(mount => mount.IsWritable))
+            return false;
+        if (deployed.UploadsOf(path.Name).Any())
+            return true;
+        var trees = readers.ConvertAll(mount => LocalTree.Read(cli.Context, mount.Source, excluded: []));
+        var isGivenUp = trees.TrueForAll(tree => tree.IsFile) && earlier
+            .Where(other => other.Name == path.Name && other.Writable)
+            .All(writer => readers.Exists(mount => mount.Service.Spec.Name == writer.Service));
+        return (!path.MayHaveData || isGivenUp) && trees.TrueForAll(tree => tree.HasFiles && tree.Pack() is not null);
+    }
+
     /// <summary>The path has no upload, and no volume exists for it, for a parent or for a child.</summary>
     private bool IsNew(string path, List<string> volumePaths) =>
         !deployed.MountsUploadOrVolume(path) && !volumePaths.Exists(other => PathNames.Overlap(other, path));
@@ -46,12 +64,12 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
     private bool HasKey(ProjectMount mount) =>
         plan.PathVolumes.Keys.Any(source => PathLayout.IsAtOrBelow(mount.ProjectPath, plan.ProjectPaths[source]));
 
-    private bool BindsAllNewPaths()
+    private bool BindsAllNewPaths(bool hasMoved)
     {
         if (!cli.Context.PathExists(plan.Folder))
             return true; // there are no local files to upload
         // A client on a node has its files there already. But once a stack has converted paths, it converts new ones.
-        return cli.IsOnNode && mayBind && !deployed.HasUploadsOrVolumes;
+        return cli.IsOnNode && mayBind && !deployed.HasUploadsOrVolumes && !hasMoved;
     }
 
     private static List<ProjectMount> ProjectMountsOf(StackPlan plan) => (

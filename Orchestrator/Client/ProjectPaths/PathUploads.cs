@@ -30,7 +30,9 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         foreach (var mount in layout.Mounts)
             mount.AddToContainer(secrets.GetValueOrDefault(mount.Storage)?.Name, OwnerOf(mount));
         var sources = layout.Binds.Select(bind => bind.Source).ToHashSet();
-        return plan with
+        // An upload is in the cluster's state, and needs no policy.
+        return layout.Mounts.DistinctBy(mount => mount.Bind.Source)
+            .Aggregate(plan, (next, mount) => next.WithBackupOf(mount.Bind.Source, mount.Storage.Volume)) with
         {
             Secrets = plan.Secrets.AddRange(secrets.Values),
             PopulatedVolumes =

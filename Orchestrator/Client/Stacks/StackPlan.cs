@@ -20,6 +20,20 @@ public sealed record StackPlan
 
     public ImmutableArray<PlannedBackup> Backups { get; init; } = [];
 
+    /// <summary>Gives the policy of a bind mount to the volume or path that takes the mount's place.</summary>
+    /// <param name="volume">null to drop the policy</param>
+    public StackPlan WithBackupOf(string source, string? volume, string? newSource = null) => this with
+    {
+        Backups =
+        [
+            .. Backups.Where(backup => backup.Source != source || volume is not null)
+                .Select(backup => backup.Source == source
+                    ? backup with { Policy = backup.Policy with { Volume = volume! }, Source = newSource }
+                    : backup)
+                .DistinctBy(backup => backup.Policy.Volume), // nested paths share a volume
+        ],
+    };
+
     /// <summary>The names of the services that the files define, but whose profiles are not enabled.</summary>
     public ImmutableHashSet<string> DisabledServices { get; init; } = [];
 
@@ -98,7 +112,11 @@ public sealed record PlannedPathVolume(string Name, SourceLocation Location)
 }
 
 /// <param name="Origin">the Kubernetes object that declares the policy; empty in a Compose file</param>
-public sealed record PlannedBackup(BackupPolicyDto Policy, SourceLocation Location, string Origin = "");
+public sealed record PlannedBackup(BackupPolicyDto Policy, SourceLocation Location, string Origin = "")
+{
+    /// <summary>The source of the bind mount that has the policy; null for that of a volume.</summary>
+    public string? Source { get; init; }
+}
 
 /// <summary>A secret or a config.</summary>
 /// <param name="Request">null for an external object, which must exist</param>

@@ -71,6 +71,12 @@ public sealed record BoundPathDto
 
     /// <summary>A task has run on the node, or a user has chosen it.</summary>
     public bool Confirmed { get; set; }
+
+    /// <summary>The volume into which a move or a restore has put the files; absent if they are at the path.</summary>
+    public string? Volume { get; set; }
+
+    /// <summary>Tasks may have written to <see cref="Volume"/>.</summary>
+    public bool MayHaveData { get; set; }
 }
 
 /// <summary>The result of searching all nodes for some host paths.</summary>

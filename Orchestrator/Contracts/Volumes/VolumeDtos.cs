@@ -5,6 +5,9 @@ public sealed record ClusterVolumeDto
 {
     public string Name { get; set; } = "";
 
+    /// <summary>For a host path, the source of its mounts; otherwise absent.</summary>
+    public string? Path { get; set; }
+
     /// <summary>Host name of the node to which the volume is bound; empty if it has per-node copies only.</summary>
     public string Node { get; set; } = "";
 
@@ -48,6 +51,9 @@ public sealed record VolumeMoveDto
 
     /// <summary>Why the move is waiting, was interrupted or has failed.</summary>
     public string? Message { get; set; }
+
+    /// <summary>The folders that are no longer used, and the mounts below them that were left out.</summary>
+    public string? Note { get; set; }
 
     /// <summary>Only in the response that starts the move.</summary>
     public string? Warning { get; set; }
@@ -102,8 +108,11 @@ public sealed record VolumeCopyDto
     /// <summary><c>ready</c>, <c>unknown</c>, <c>down</c>, <c>drained</c> or <c>removed</c>.</summary>
     public string NodeState { get; set; } = "";
 
-    /// <summary>The name in <c>docker volume ls</c> on the node.</summary>
+    /// <summary>The name in <c>docker volume ls</c> on the node; empty for a host's own folder.</summary>
     public string EngineName { get; set; } = "";
+
+    /// <summary>True for a host path without a Docker volume of its own. Its removal deletes no file.</summary>
+    public bool? IsFolder { get; set; }
 
     public string State { get; set; } = "";
 

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Backups.RestoreTests;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -60,14 +61,20 @@ public sealed class BackupCatalog(StateSnapshot state)
         ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(pair => pair.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 
+    /// <summary>Whether the backups of a copy above the folder have its files.</summary>
+    public bool IsSavedAsPart(Volume copy) => copy.IsFolder && NestedPaths.Around(state, copy).Any(outer =>
+        StatedPolicyOf(outer.Namespace, outer.DisplayName) is { Settings.Command.IsEmpty: true }
+        && NestedPaths.FoldersIn(state, outer).Exists(inner => inner.Key == copy.Key));
+
     /// <summary>A kept image volume is saved with the files of the named volumes that its replica writes to.</summary>
     private BackupPolicy? InheritedPolicyOf(Volume copy)
     {
         if (copy.Owner is not { } owner)
             return null;
         var named = KeptVolumes.ServiceOf(state, copy) is { } service
-            ? VolumeMounts.Of(service.Spec, service.Id, owner.Slot).Where(mount => !mount.Mount.ReadOnly)
-                .Select(mount => mount.Name)
+            ? VolumeMounts.Of(service.Spec, service.Id, owner.Slot)
+                .Concat(PathCopies.MountsOf(state, service.Spec, owner.Slot, copy.NodeId))
+                .Where(mount => !mount.Mount.ReadOnly).Select(mount => mount.Name)
             : state.VolumesOn(copy.NodeId) // a removed service may be deployed again
                 .Where(other => other.Namespace == copy.Namespace)
                 .Where(other => other.Slots.Contains($"{owner.Service}.{owner.Slot}")) // a stale copy has no slots

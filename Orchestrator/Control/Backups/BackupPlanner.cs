@@ -11,10 +11,10 @@ public static class BackupPlanner
     /// <summary>The timeout of each phase, including the wait in the queue.</summary>
     public static readonly TimeSpan PhaseTimeout = TimeSpan.FromHours(24);
 
-    /// <summary>Whether a worker must run restic now. Only a group's first run prepares and prunes.</summary>
+    /// <summary>Whether a worker must run restic now. Only a group's first run acts for the whole group.</summary>
     public static bool NeedsWorker(BackupRun run) => run.Error.Length == 0 && run.Phase switch
     {
-        BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirstInGroup,
+        BackupPhase.Preparing or BackupPhase.Pruning or BackupPhase.Switching => run.IsFirstInGroup,
         BackupPhase.Saving => run.Snapshot.Length == 0,
         _ => run.Operation() is not null,
     };

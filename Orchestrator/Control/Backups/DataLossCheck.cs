@@ -42,8 +42,10 @@ internal static class DataLossCheck
 
     /// <summary>A move creates a new copy of the same data. So a copy was moved if it is newer than the one that the
     /// baseline used, which existed when that backup began, or when that restore ended.</summary>
+    /// <remarks>A folder keeps its record, and gets a new generation.</remarks>
     private static bool WasMovedSince(BackupRun baseline, Volume copy) =>
-        copy.Meta.CreatedAt > (baseline.IsRestore ? EndOf(baseline) : baseline.Meta.CreatedAt);
+        (copy.IsFolder ? DateTimeOffset.FromUnixTimeMilliseconds(copy.Generation) : copy.Meta.CreatedAt)
+        > (baseline.IsRestore ? EndOf(baseline) : baseline.Meta.CreatedAt);
 
     /// <returns>0 (no limit) after a dump, and for a small volume, whose size varies too much</returns>
     private static long TenthOfFileSize(BackupRun baseline) =>

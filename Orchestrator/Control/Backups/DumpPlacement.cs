@@ -34,7 +34,12 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
         if (LoadReadiness.WriterOf(state, lost) is null)
             throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {run.Volume}, and there "
                 + "is none: deploy its service, or scale it up");
-        return run with { NodeId = nodes.Choose(options).Id, LoadsIntoNewVolume = true };
+        var node = nodes.Choose(options).Id;
+        if (lost.IsFolder && lost.NodeId == node)
+            throw StorageException.Conflict($"{lost.Subject()} stays in use on its own node. To load the dump into an "
+                + "empty database, scale the service to 0, replace the folder by an empty one, scale it up, and "
+                + "restore without --node");
+        return run with { NodeId = node, LoadsIntoNewVolume = true };
     }
 
     private BackupRun OnCurrentNode(Volume current)

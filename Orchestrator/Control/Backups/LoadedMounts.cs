@@ -13,7 +13,7 @@ internal sealed class LoadedMounts(StateSnapshot state, Volume restored, Service
     /// <summary>Volume names without a namespace prefix, and host paths.</summary>
     private IEnumerable<string> Sources => WritableMounts.Of(state.SpecOf(task).Template)
         .Select(SourceOf).Concat(KeptVolumes.Of(state, task).Select(copy => copy.DisplayName))
-        .Except([restored.DisplayName]);
+        .Except([restored.HostPath?.Source ?? restored.DisplayName]);
 
     public ImmutableArray<string> VolumesToCopy() => [.. Sources.Where(source => ReasonNotToCopy(source) is null)];
 

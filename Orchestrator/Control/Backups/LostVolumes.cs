@@ -1,6 +1,7 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -15,7 +16,10 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <summary>The dead node's copies, beginning with those that are already being restored.</summary>
     private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
         .Where(copy => !IsDispensable(copy) || LastBackupOf(copy.DisplayName) is not null)
-        .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null);
+        .Where(copy => HasPolicy(copy) || (NestedPaths.MustMove(state, copy) && !_catalog.IsSavedAsPart(copy))
+            || AwaitsDumpLoad(copy))
+        .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null)
+        .ThenBy(copy => copy.HostPath?.Source.Length); // a folder comes before those inside it
 
     /// <param name="state">scoped to one namespace</param>
     public static BackupRun? UnfinishedRestoreOf(StateSnapshot state, string volume) =>
@@ -29,11 +33,25 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         var pending = Copies.Where(copy => copy.IsActive || AwaitsDumpLoad(copy)).OrderBy(AwaitsDumpLoad).ToList();
         while (pending is [var first, ..])
         {
-            var mountedBySameTasks = new MoveGroup(state, [first], now).Copies; // such volumes can only move together
+            var mountedBySameTasks = new MoveGroup(state, [first], now).All; // such volumes can only move together
             var group = pending.FindAll(copy => mountedBySameTasks.Any(other => other.Key == copy.Key));
             pending.RemoveAll(group.Contains);
             yield return group;
         }
+    }
+
+    /// <summary>A host path without a backup holds back no restore, because its user copies its files.</summary>
+    public bool MustBeCopied(Volume copy) => copy.HostPath is not null && !HasPolicy(copy);
+
+    /// <param name="target">the host name of the node that gets the other data of its services, if any</param>
+    public string CopyAdvice(Volume copy, string? target)
+    {
+        var others = new VolumeSiblings(state, ns).MountedWith(copy.DisplayName)
+            .SelectMany(name => BackupCatalog.ActiveCopies(state, ns, name));
+        target ??= others.FirstOrDefault(other => other.NodeId != node && (other.IsBound || other.HostPath is not null))
+            ?.Hostname ?? new RestoreTargets(state, ns, copy.DisplayName).Default()?.Description.Hostname ?? "NODE";
+        return $"it has no backup: copy {copy.HostPath!.Source} to node {target}, then run swarmnet volume reset "
+            + $"--node {target} {copy.PathArguments()}";
     }
 
     /// <returns>why <c>node replace</c> skips the copy; null if it restores the copy</returns>

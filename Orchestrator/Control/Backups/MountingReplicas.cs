@@ -25,7 +25,7 @@ internal sealed partial class MountingReplicas(StateSnapshot state, string ns)
         var (name, slots) = (EngineNames.Of(ns, volume), GuessSlots([.. knownUsers, volume]));
         return from service in Services
                from slot in slots
-               let mounts = VolumeMounts.Of(state, service.Spec, service.Id, slot)
+               let mounts = VolumeMounts.WithPaths(state, service.Spec, service.Id, slot)
                where mounts.Any(mount => mount.Name == name && AppliesToSlot(mount, service, slot))
                select (service, mounts);
 

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -13,7 +14,10 @@ internal static class ReplicaVolumes
 
     /// <summary>Also true if the service's other tasks have their own volumes, which may be shards instead.</summary>
     public static bool MayBeReplica(StateSnapshot state, Volume volume) =>
-        IsReplicated(state, volume) || PeersOf(state, volume).Any();
+        IsReplicated(state, volume) || (volume.HostPath is null
+            ? PeersOf(state, volume).Any()
+            : PathCopies.ServicesOf(state, volume).Any(service => state.ReplicasOf(service) > 1
+                && HostMount.AllOf(service.Spec).Any(mount => VolumeMounts.IsPerSlot(mount.Mount))));
 
     /// <summary>How to recover a lost replica. Starting the last replica empty would lose all the data.</summary>
     public static string Advice(StateSnapshot state, Volume volume)

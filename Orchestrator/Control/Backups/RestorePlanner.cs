@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
@@ -42,6 +44,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         if (_targetCopies.Length > 1)
             throw StorageException.Conflict(RunTransitions.MultipleCopiesError(target));
         OutdatedNodes.RequireNone(state, OutdatedNodes.NodesOf(_targetCopies));
+        if (_targetCopies.Length == 0 && PathNames.IsHostPath(target))
+            throw VolumeErrors.NotFound(target);
         if (_targetCopies.Length == 0 && IsOnOtherStorage())
             throw StorageException.Conflict($"volume {target} has a driver or driver options, and only local volumes "
                 + "can be restored: restore into a new volume, and copy the files from there");
@@ -135,7 +139,18 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         if (_targetCopies is [var copy] && !_users.IsLost(copy) && _users.StandaloneUserOf(copy) is { } container)
             throw StorageException.Conflict($"container {container} uses volume {target}, and would keep the "
                 + "earlier data: remove that container first");
-        return run with { NodeId = (NodeOfForeignFolder(run) ?? _nodes.Choose(options)).Id };
+        run = run with { NodeId = (NodeOfForeignFolder(run) ?? _nodes.Choose(options)).Id };
+        return FolderProblemOf(state, run) is { } problem ? throw StorageException.Conflict(problem) : run;
+    }
+
+    /// <returns>why the restored files cannot take the place of a folder on the run's node; null if they can</returns>
+    internal static string? FolderProblemOf(StateSnapshot state, BackupRun run)
+    {
+        var (name, node) = (EngineNames.Of(run.Namespace, run.Volume), run.NodeId!.Value);
+        return NestedPaths.ReasonNotToReplace(state, name, node) is { } reason
+            ? $"{reason}. Restore it on another node with --node, or into a new volume: swarmnet volume restore "
+                + $"--from {run.Source} NAME{Namespaces.Flag(run.Namespace)}"
+            : null;
     }
 
     /// <summary>A new volume goes to the node that has the source's repository, if that is a folder.</summary>

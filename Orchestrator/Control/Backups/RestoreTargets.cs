@@ -49,8 +49,9 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
         if (current is not null)
             return [current];
         var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).ToList();
-        var siblingNodes = names.SelectMany(name => BackupCatalog.ActiveCopies(state, ns, name))
-            .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
+        var siblingNodes = names.Union(_siblings.MountedWith(volume))
+            .SelectMany(name => BackupCatalog.ActiveCopies(state, ns, name))
+            .Where(copy => copy.IsBound || copy.HostPath is not null).Select(copy => copy.NodeId).ToHashSet();
         return usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared
             ? [shared]
             : Rank(usable, backupRuns, planned);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -22,6 +23,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         ResticOperation.CopyVolume =>
             changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskOnClones(listings),
         ResticOperation.RestoreFiles => changes.Advance([RunChangeSet.WithSize(updated, result.Bytes)]),
+        ResticOperation.SwitchFolder => CutOverToRestoredFiles(),
         ResticOperation.RestoreStream => EndRestore([RunChangeSet.WithSize(updated, result.Bytes)]),
         _ => throw new UnreachableException(),
     };
@@ -42,15 +44,20 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     {
         if (state.Node(run.NodeId!.Value) is not { } node)
             return changes.Fail("the node was removed");
+        if (members.Where(member => !member.IsDump).Select(member => RestorePlanner.FolderProblemOf(state, member))
+            .FirstOrDefault(text => text is not null) is { } problem)
+            return changes.Fail(problem);
         foreach (var member in members.SelectMany(member => member.PerVolume()))
         {
             var name = EngineNames.Of(member.Namespace, member.Volume);
-            var copy = VolumeCutover.Begin(changes.Volumes, name, node, RunChangeSet.LockOf(member));
+            var copy = VolumeCutover.Begin(changes.Volumes, name, node, RunChangeSet.LockOf(member), !member.IsDump);
             // The snapshot's owner names the image that has filled its data, unless that was unknown.
             if (member.Owner is { } owner && (copy.Owner is null || owner.MountAbove is not null)
                 && ImageVolumes.IsOwnerOf(name, owner))
                 changes.Volumes.Put(copy with { Owner = owner });
         }
+        if (members.Any(member => changes.NewCopyOf(member)!.IsFolder))
+            members = Array.ConvertAll(members, member => member with { SwitchesFolder = true });
         // The chosen snapshot may have changed the run's kind, and a group has been queued again.
         return changes.Enter(members[0].PhaseAfter(BackupPhase.Preparing), members);
     }
@@ -77,10 +84,12 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
 
     private ImmutableArray<Change> CutOverToRestoredFiles()
     {
+        var notes = changes.Runs.SelectMany(member => NestedPaths.NotesOn(
+            changes.NewCopyOf(member)!, changes.ActiveCopies(member).FirstOrDefault(changes.IsReachable))).ToList();
         var restored = Array.ConvertAll(changes.Runs, member =>
             VolumeCutover.Complete(changes.Volumes, changes.NewCopyOf(member)!, changes.ActiveCopies(member)));
         var evictions = restored.SelectMany(copy => KeptVolumeEvictions.For(state, copy, now));
-        return [.. EndRestore(changes.Runs).UnionBy(evictions, change => (change.Table, change.Key))];
+        return [.. EndRestore(changes.Runs, notes).UnionBy(evictions, change => (change.Table, change.Key))];
     }
 
     /// <summary>Continues without the other volumes that the node could not copy, as on a full disk. A failure would
@@ -133,7 +142,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return readiness.FailureReason() is { } error ? changes.Fail(error) : changes.Wait(reason);
     }
 
-    private ImmutableArray<Change> EndRestore(BackupRun[] members)
+    private ImmutableArray<Change> EndRestore(BackupRun[] members, params IEnumerable<string> notes)
     {
         foreach (var member in members.Where(member => member.LineageId.Length > 0))
             if (changes.ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
@@ -141,7 +150,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         foreach (var member in members)
             foreach (var copy in changes.Volumes.CopiesOf(RestoredVolumeOf(member)).Where(c => c.IsActive).ToList())
                 changes.Volumes.Put(copy.WithRewind(member.SnapshotAt, now));
-        var note = RollbackNote(members);
+        var note = string.Join("; ", notes.Append(RollbackNote(members)).Except([""]));
         // If the restore first dumped the data that it overwrote, the run's note already names that snapshot. That note
         // is kept, because the old copy may hold only a part of the overwritten data.
         var ended = changes.Advance(members.Select(member => member.Note is "" ? member with { Note = note } : member));

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -93,7 +94,8 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     public bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
     public string? LockConflictOf(BackupRun[] members) => members.SelectMany(member => member.PerVolume())
-        .SelectMany(member => CopiesOf(member).Where(copy => !IsLockedBy(copy, member)))
+        .SelectMany(member => CopiesOf(member).SelectMany(copy => NestedPaths.Around(state, copy).Prepend(copy))
+            .Where(copy => !IsLockedBy(copy, member)))
         .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Unlocks the copies of one volume. A new copy that is still incomplete is deleted.</summary>
@@ -138,6 +140,9 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
         if (hasFailed && member.Kind == RunKind.DumpInPlace && run.Phase == BackupPhase.Importing)
             member = member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data");
+        if (hasFailed && run.Phase == BackupPhase.Switching)
+            member = member.WithWarning("a folder may already have its restored files, with the earlier ones beside "
+                + "it: repeat the restore before you use the data");
         if (hasFailed && run.IsRestore)
             member = member with { FailedIn = run.Phase };
         return run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Backups;
 /// <remarks>Every run begins as Queued, ends as Succeeded after its last phase, and can fail in any phase.</remarks>
 internal static class RunPhases
 {
-    private static Step[] Of(RunKind kind) => kind switch
+    private static Step[] Of(BackupRun run) => run.Kind switch
     {
         RunKind.ColdBackup =>
         [
@@ -33,6 +33,7 @@ internal static class RunPhases
             new(BackupPhase.Preparing, ResticOperation.List),
             new(BackupPhase.Restoring, ResticOperation.RestoreFiles),
             new(BackupPhase.Stopping),
+            .. run.SwitchesFolder ? [new(BackupPhase.Switching, ResticOperation.SwitchFolder)] : (Step[])[],
         ],
         RunKind.DumpInPlace =>
         [
@@ -73,7 +74,7 @@ internal static class RunPhases
     };
 
     private static Step[] StepsFrom(BackupRun run, BackupPhase phase) =>
-        [.. Of(run.Kind).SkipWhile(step => step.Phase != phase)];
+        [.. Of(run).SkipWhile(step => step.Phase != phase)];
 
     private readonly record struct Step(BackupPhase Phase, ResticOperation? Work = null);
 }

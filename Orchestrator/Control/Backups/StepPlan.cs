@@ -1,4 +1,6 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
@@ -52,11 +54,15 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     public IEnumerable<StepCall> Calls()
     {
         OutdatedNodes.RequireNone(state, run.NodeId); // a new leader may get here before its planner has ended the run
+        if (_groupRuns.Any(member => PathNames.IsHostPath(member.Volume))
+            && PathCopies.NodeProblem(state.Node(run.NodeId)) is { } problem)
+            throw StorageException.Conflict(problem);
         return run.Operation() switch
         {
             ResticOperation.List => ListGroup(ResticOperation.List).Concat(ListSiblings()),
             ResticOperation.Prepare => ListGroup(ResticOperation.Prepare),
             ResticOperation.Prune => Prune(),
+            ResticOperation.SwitchFolder => SwitchFolders(),
             ResticOperation.CopyVolume => Transfer().Concat(CopySiblings()),
             _ => Transfer(),
         };
@@ -95,6 +101,18 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     private static ResticResult UndoHint(ResticResult safetyDump) => safetyDump.Error.Length == 0
         ? new() { Note = $"to undo the restore, restore snapshot {safetyDump.Snapshot[..8]}" }
         : new() { Warning = $"the earlier data could not be saved first ({safetyDump.Error})" };
+
+    private IEnumerable<StepCall> SwitchFolders()
+    {
+        foreach (var member in _groupRuns.Where(member => new TransferCalls(state, member).Copy.IsFolder))
+        {
+            var call = new TransferCalls(state, member).Create(_groupRuns).Transfer;
+            yield return call;
+            FailOn(call.Result, member);
+            if (HasFailed)
+                yield break;
+        }
+    }
 
     /// <summary>Copies the other volumes of the task that loads a dump. A failure is stored in that volume's listing,
     /// and does not fail the phase.</summary>

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
@@ -19,7 +20,8 @@ internal static class TemporaryServices
         if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
             return [];
         var (original, backedUpVolume) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
-        var uses = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == backedUpVolume).ToList();
+        var uses = VolumeMounts.WithPaths(state, sourceTask)
+            .Where(item => item.Name == backedUpVolume && !item.IsIndirect).ToList();
         var sourceMounts = uses.Select(item => item.Mount.Source).ToHashSet();
         var template = uses.Where(use => use.Owner is not null)
             .Aggregate(original.Template, (current, use) => KeptVolumes.AddMount(current, use.Owner!, use.Mount));
@@ -46,8 +48,10 @@ internal static class TemporaryServices
         // Configuration is mounted read-only, so a wrong value can only make the service fail to start.
         Mount[] Isolated(Mount mount)
         {
-            if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))
-                return [mount with { Source = run.Volume }];
+            if (sourceMounts.Contains(mount.Source))
+                return uses[0].IsPath
+                    ? [new() { Type = MountType.Volume, Source = run.Volume, Target = mount.Target }]
+                    : [mount with { Source = run.Volume }];
             if (!IsSharedAndWritable(mount))
                 return [mount];
             if (data.IsConfiguration(mount))
@@ -79,6 +83,7 @@ internal static class TemporaryServices
         var data = state.DataOf(sourceTask);
         return state.SpecOf(sourceTask).Template.AllMounts()
             .Where(mount => mount.Type == MountType.Bind && IsSharedAndWritable(mount))
+            .Where(mount => PathNames.OfHostPath(mount.Source) != run.Source)
             .Select(mount => data.IsConfiguration(mount)
                 ? $"the temporary service mounts {mount.Target} read-only, because it looks like configuration"
                 : $"the temporary service {(IsSystemPath(data, mount) ? "does not mount" : "gets an empty")} "

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -17,7 +18,8 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">the run no longer has the lock on that volume</exception>
     public Volume Copy => run.Replica is not null // one replica of a database runs the command, without a lock
         ? new ReplicaRun(state, run).RequireCopy()
-        : LockedVolume(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
+        : LockedVolume(copy =>
+            run.Phase is BackupPhase.Restoring or BackupPhase.Switching ? copy.IsIncomplete : copy.IsActive);
 
     private ResticOperation Operation => run.Operation() ?? throw new UnreachableException();
 
@@ -30,7 +32,7 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
         if (run.IsCluster)
             return (new(run.Settings.Repository, ForClusterBackup(request, group)), null);
         var copy = Copy;
-        request = request with { Volume = run.Replica is null ? VolumeReference.To(copy) : null };
+        request = request with { Volume = run.Replica is null ? NestedPaths.ReferenceTo(state, copy) : null };
         request = run.IsRestore ? ForRestore(request) : ForVolumeBackup(request, copy, group);
         return (new(run.Settings.Repository, request), SafetyDumpOf(copy));
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Backups;
 
@@ -24,10 +25,12 @@ public sealed class VolumeSiblings(StateSnapshot state, string ns)
         var tasks = BackupCatalog.ActiveCopies(state, ns, volume)
             .Where(copy => state.Node(copy.NodeId) is { IsDown: false })
             .SelectMany(copy => VolumeLocks.UsersOf(state, copy));
-        var ofTasks = tasks.SelectMany(task => WrittenTogether(volume, VolumeMounts.Of(state, task)));
+        var ofTasks = tasks.SelectMany(task => WrittenTogether(volume, VolumeMounts.WithPaths(state, task)));
         var ofSpecs = _replicas.Of(volume).SelectMany(replica => WrittenTogether(volume, replica.Mounts));
         var ofRemovedService = IsMounted(volume) ? [] : FormerSiblingsOf(volume).Where(name => !IsMounted(name));
-        return ofTasks.Concat(ofSpecs).Concat(ofRemovedService).Except([volume]).Order(StringComparer.Ordinal);
+        var nested = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => NestedPaths.Around(state, copy));
+        return ofTasks.Concat(ofSpecs).Concat(ofRemovedService).Except(nested.Select(copy => copy.DisplayName))
+            .Except([volume]).Order(StringComparer.Ordinal);
     }
 
     /// <summary>The siblings, their siblings and so on, following only the volumes that the filter includes.</summary>
@@ -61,7 +64,8 @@ public sealed class VolumeSiblings(StateSnapshot state, string ns)
     private IEnumerable<string> FormerSiblingsOf(string volume)
     {
         var ofSameSlot = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => state.VolumesOn(copy.NodeId)
-            .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any()));
+            .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any())
+            .Where(other => other.HostPath is null || _catalog.PolicyOf(ns, other.DisplayName) is not null));
         // A volume that was reset or removed records no slots, so also take the volumes of its last backup.
         var lastBackup = _catalog.LastSuccessOf(ns, volume) is { } last ? RunGroups.RunsOf(state, last) : [];
         return ofSameSlot.Select(copy => copy.DisplayName).Union(lastBackup.Select(run => run.Volume));
@@ -70,7 +74,8 @@ public sealed class VolumeSiblings(StateSnapshot state, string ns)
     /// <returns>the writable local volumes among one task's mounts; none unless the volume is one of them</returns>
     private static string[] WrittenTogether(string volume, ImmutableArray<VolumeMount> mounts)
     {
-        var writable = mounts.Where(mount => !mount.Mount.ReadOnly && VolumeMounts.IsLocal(mount.Mount))
+        var writable = mounts.Where(mount => !mount.Mount.ReadOnly)
+            .Where(mount => VolumeMounts.IsLocal(mount.Mount) || mount.IsPath)
             .Select(mount => EngineNames.DisplayName(mount.Name)).ToArray();
         return writable.Contains(volume) ? writable : [];
     }

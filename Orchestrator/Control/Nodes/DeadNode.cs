@@ -26,7 +26,7 @@ public sealed record DeadNode(NodeId Id, string Hostname)
 
         bool Matches(string id, string host) => id == text || host.Equals(text, StringComparison.OrdinalIgnoreCase);
 
-        Volume? NewestVolumeOfRemovedNode() => state.ManagedVolumes
+        Volume? NewestVolumeOfRemovedNode() => state.Volumes.Values
             .Where(row => Matches(row.NodeId.Value, row.Hostname) && state.Node(row.NodeId) is null)
             .MaxBy(row => row.Meta.CreatedAt);
     }

@@ -125,7 +125,7 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
-        && DisruptionCheck.WithDependencies(state, task).SelectMany(related => VolumeMounts.Of(state, related))
+        && DisruptionCheck.WithDependencies(state, task).SelectMany(one => VolumeMounts.WithPaths(state, one))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
     private void Reserve(ServiceTask? replacement, ServiceTask stopped, NodeId? nodeId)

@@ -22,9 +22,10 @@ internal sealed class CrashLoops(
         var restartsInPlace = task.Status.Restarts > 0; // otherwise, this task is the crashed task's replacement
         var crashedTask = restartsInPlace ? task : context.State.ReplacedTaskOf(task);
         var error = crashedTask is { Status.Error.Length: > 0 } ? $": {crashedTask.Status.Error}" : "";
+        var failed = crashedTask is { Status.State: TaskState.Rejected } ? "failed to start" : "crashed";
         var reason = CrashesOf(task) == 1
-            ? $"a task has crashed, and has not recovered yet{error}"
-            : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
+            ? $"a task has {failed}, and has not recovered yet{error}"
+            : $"its tasks have {failed} {CrashesOf(task)} times in a row{error}";
         var isKubernetesWorkload = WorkloadUpdates.AppliesTo(spec);
         if (isKubernetesWorkload || restartsInPlace)
             return StatusByDeadline(task, deploymentStart + ServiceOptions.UpdateDeadline.Of(spec), reason);

@@ -51,10 +51,11 @@ internal sealed class OneShotData(StateSnapshot state, Service oneShot)
                 HasStaleCopy = all.Exists(copy => copy.IsStale),
             };
         }
-        // The files of a bound path are on one node, so a reset to another node gives the service other data.
+        // A restore of a folder also replaces the files of the paths inside it.
         foreach (var copy in PathCopies.Of(state, user.Spec))
             if (copy is { IsCreated: true, HostPath: { IsWritable: true, Source: var path } })
-                yield return new($"path {path}", path, [copy.NodeId.Value], Copies: []);
+                yield return new($"path {path}", path, [copy.LineageId],
+                    [copy, .. NestedPaths.Around(state, copy).Where(outer => outer.Contains(copy))]);
     }
 
     /// <param name="Source">as in the mount, so one template stands for the volumes of all replicas</param>

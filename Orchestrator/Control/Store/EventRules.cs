@@ -100,7 +100,7 @@ internal static class EventRules
     {
         var (old, next) = (batch.Before.Volumes.GetValueOrDefault(change.Key), (Volume?)change.Value);
         var volume = (next ?? old)!;
-        if (volume.HostPath is not null)
+        if (volume.IsFolder)
             return;
         var name = volume.DisplayName;
         var attributes = Named(name, volume.Namespace).Add("node", volume.Hostname);

@@ -209,10 +209,9 @@ public sealed class StateSnapshot
     public TaskMap TasksOn(NodeId node) => Visible(ByNode.GetValueOrDefault(node.Value, TaskMap.Empty));
 
     public IEnumerable<Volume> VolumesOn(NodeId node) =>
-        Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values
-            .Where(copy => copy.HostPath is null);
+        Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values;
 
-    /// <summary>The copies in Docker volumes, without those of host paths.</summary>
+    /// <summary>Without the copies of host paths.</summary>
     public IEnumerable<Volume> ManagedVolumes => Volumes.Values.Where(copy => copy.HostPath is null);
 
     /// <summary>The tasks that share this task's network or volumes, and still hold resources on their node.</summary>

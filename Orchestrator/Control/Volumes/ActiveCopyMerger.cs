@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -104,6 +105,8 @@ internal sealed class ActiveCopyMerger(
             Evict(VolumeLocks.UsersOf(state, stored), copy);
         if (SameLocation(stored, copy))
             return; // the copy's record overwrites this one
+        if (stored.IsActive)
+            NestedPaths.Follow(state, changeSet, stored, copy);
         if (stored.Id == copy.Id)
             changeSet.Delete(stored); // it is this copy's old record, from before its host got a new node ID
         else

@@ -16,7 +16,8 @@ public static class DeletedVolumes
         var users = new VolumeUsers(before);
         return StringMap.Empty.SetItems(
             from copy in before.VolumesOn(node.Id)
-            where !users.IsMissing(copy) && before.CopiesOf(copy.Name).All(other => !other.IsStale)
+            where !copy.IsFolder && !users.IsMissing(copy)
+                && before.CopiesOf(copy.Name).All(other => !other.IsStale)
             select KeyValuePair.Create(copy.EngineName, copy.Id));
     }
 

@@ -49,7 +49,8 @@ public static class DumpLoads
         {
             if (state.In(spec.Namespace).ResolveService(dependency.Service) is not { } source)
                 continue;
-            var copies = VolumeMounts.Of(source.Spec, source.Id, slot).SelectMany(m => changeSet.CopiesOf(m.Name));
+            var copies = VolumeMounts.WithPaths(state, source.Spec, source.Id, slot)
+                .SelectMany(mount => changeSet.CopiesOf(mount.Name));
             if (copies.FirstOrDefault(IsLoading) is { } copy)
                 return copy;
         }

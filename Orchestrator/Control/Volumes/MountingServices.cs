@@ -1,3 +1,4 @@
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
@@ -14,7 +15,7 @@ internal sealed class MountingServices(StateSnapshot state, (Service Service, Se
         let isPerSlot = use.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot)
             || KeptVolumes.Of(state, use.Spec).Any()
         from slot in isPerSlot ? SlotsOf(use.Service) : [1]
-        from mount in VolumeMounts.Of(state, use.Spec, use.Service.Id, slot)
+        from mount in VolumeMounts.WithPaths(state, use.Spec, use.Service.Id, slot)
         select (mount.Name, use.Service)).DistinctBy(use => (use.Name, use.Service.Id))
         .ToLookup(use => use.Name, use => use.Service);
 
@@ -49,6 +50,8 @@ internal sealed class MountingServices(StateSnapshot state, (Service Service, Se
     /// <summary>Whether a service that mounts the volume needs this node's copy of it.</summary>
     public bool Needs(Service service, Volume copy)
     {
+        if (copy.HostPath is not null)
+            return NestedPaths.Around(state, copy).Prepend(copy).Any(one => one.Lists(service.Spec.Name));
         if (copy.IsBound)
             return true; // all tasks of the volume run on this node
         if (!service.Spec.Mode.IsGlobal)

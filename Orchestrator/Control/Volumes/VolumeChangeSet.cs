@@ -10,6 +10,8 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
     private readonly Dictionary<(string Name, string Slot), Volume> _bySlot = [];
     private readonly SortedDictionary<string, Change> _changes = new(StringComparer.Ordinal);
 
+    public StateSnapshot State => state;
+
     /// <summary>The store allows one bound copy per volume, so a bound copy comes after the old one's change.</summary>
     public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
 
@@ -39,11 +41,14 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
         NodeId = node.Id,
         Hostname = node.Description.Hostname,
         Owner = Load(name).Where(copy => copy.Owner is not null).MaxBy(copy => copy.IsActive)?.Owner,
+        HostPath = PathOf(name),
+        IsManagedPath = PathOf(name) is not null,
     };
 
     /// <returns>the value of <see cref="Volume.IsUnlisted"/> for a copy that becomes active</returns>
     public bool IsUnlisted(Volume copy) =>
-        state.AllowsNewFields() && state.Node(copy.NodeId)?.Description.Volumes?.Find(copy.EngineName)?.Id != copy.Id;
+        state.AllowsNewFields() && !copy.IsFolder
+        && state.Node(copy.NodeId)?.Description.Volumes?.Find(copy.EngineName)?.Id != copy.Id;
 
     /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation (a
     /// timestamp), so that a cluster restored from a backup can identify the newest copy.</summary>
@@ -81,6 +86,8 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
         else
             _changes[volume.Key] = Change.Delete(volume);
     }
+
+    private HostPath? PathOf(string name) => Load(name).MaxBy(copy => copy.IsActive)?.HostPath;
 
     private List<Volume> Load(string name)
     {

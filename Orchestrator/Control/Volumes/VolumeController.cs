@@ -24,8 +24,13 @@ public sealed class VolumeController : IController
             && new VolumeRecovery(state, node!, context.Now).Decide() is { IsEmpty: false } recovered)
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
-            Reconcile(state, changeSet, volume, node);
-        Change[] changes = [.. changeSet.Changes, .. PathProgress.AfterRejoin(state, node, context.Now)];
+            if (changeSet.CopiesOf(volume.Name).Any(copy => copy.Key == volume.Key)) // it may have followed another
+                Reconcile(state, changeSet, volume, node);
+        Change[] changes =
+        [
+            .. changeSet.Changes.UnionBy(
+                PathProgress.AfterRejoin(state, node, context.Now), change => (change.Table, change.Key)),
+        ];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 
@@ -54,6 +59,8 @@ public sealed class VolumeController : IController
             changeSet.Delete(volume);
             var moved = volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id };
             changeSet.PutKeepingGeneration(moved); // the data is the same, so it must not rank as a newer copy
+            if (volume.IsActive)
+                NestedPaths.Follow(state, changeSet, volume, moved);
         }
         else if (WasDeletedThroughDocker(state, changeSet, volume))
             changeSet.Delete(volume);
@@ -92,7 +99,7 @@ public sealed class VolumeController : IController
     private static void ApplyReport(VolumeChangeSet changeSet, Volume volume, Node node)
     {
         var inventory = node.Description.Volumes;
-        var found = inventory?.Find(volume.EngineName);
+        var found = volume.IsFolder ? null : inventory?.Find(volume.EngineName);
         var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the Docker volume has the record's ID as label
         // An existing volume with a non-local driver is not tied to this node, so it needs no record.
         if (found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive)

@@ -1,5 +1,7 @@
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -57,8 +59,9 @@ internal static class VolumeDrains
     /// <summary>Whether the task needs this node's copy of a volume. False with <c>--volume-failover</c>: such a volume
     /// is a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
-        VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task)
-            .SelectMany(mount => state.CopiesOn(mount.Name, node.Id))
-            .Where(copy => copy.IsActive) // neither replaced by another copy nor being removed
-            .Any(copy => copy.IsBound || copy.Slots.Contains(state.NameOf(task))); // replica names, such as db.1
+        VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && (
+            VolumeMounts.Of(state, task).SelectMany(mount => state.CopiesOn(mount.Name, node.Id))
+                .Any(copy => copy.IsActive && copy.Serves(state, task))
+            || (state.AllowsNewFields()
+                && PathCopies.Of(state, state.SpecOf(task), task.Slot).Exists(copy => copy.NodeId == node.Id)));
 }

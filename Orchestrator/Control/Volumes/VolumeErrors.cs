@@ -1,11 +1,15 @@
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
 public static class VolumeErrors
 {
     public static StorageException NotFound(string name) =>
-        StorageException.Missing($"volume {EngineNames.DisplayName(name)} not found");
+        StorageException.Missing($"volume {EngineNames.DisplayName(name)} not found" + (
+            PathNames.IsHostPath(EngineNames.DisplayName(name))
+                ? ": deploy the service that mounts this path, or see the paths in swarmnet volume ls"
+                : ""));
 
     /// <summary>For a request that needs one volume, but gives a name template with a volume per replica.</summary>
     public static string TemplateProblem(StateSnapshot state, string ns, string template)
@@ -19,9 +23,10 @@ public static class VolumeErrors
     }
 
     /// <summary>Throws if a move, backup or restore has locked the volume on any of its nodes.</summary>
-    public static void RequireUnlocked(IEnumerable<Volume> copies)
+    public static void RequireUnlocked(StateSnapshot state, IEnumerable<Volume> copies)
     {
-        if (copies.Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null) is { } text)
+        if (copies.SelectMany(copy => NestedPaths.Around(state, copy).Prepend(copy)).Select(VolumeLocks.ReasonOf)
+            .FirstOrDefault(text => text is not null) is { } text)
             throw StorageException.InUse($"{text}: wait until that has finished, or cancel it");
     }
 }

@@ -14,7 +14,7 @@ public static class VolumeLocks
 {
     /// <returns>why no other operation may use the copy; null if it is not locked</returns>
     public static string? ReasonOf(Volume copy) =>
-        copy.Lock is { } volumeLock ? $"volume {copy.DisplayName} is {volumeLock.Reason}" : null;
+        copy.Lock is { } volumeLock ? $"{copy.Subject()} is {volumeLock.Reason}" : null;
 
     /// <summary>Tasks that may have the copy open, including those that share the volumes of such a task.</summary>
     public static IEnumerable<ServiceTask> UsersOf(StateSnapshot state, Volume copy) => copy.IsActive
@@ -100,8 +100,10 @@ public static class VolumeLocks
         .Where(copy => copy is { IsIncomplete: true, Lock: not null }).Select(copy => Change.Update(copy with
         {
             Lock = null,
-            Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
-                + $"saved. If that finished, it has the current data: select it with {copy.ResetCommand()}",
+            Warning = copy.IsFolder
+                ? UnfinishedFolderWarning(copy)
+                : $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
+                    + $"saved. If that finished, it has the current data: select it with {copy.ResetCommand()}",
         })).Concat(DumpCutover.UndoUnfinished(state));
 
     /// <summary>Unlocks the copy. If it is only partly written, a removal ID also requests its deletion.</summary>
@@ -116,6 +118,7 @@ public static class VolumeLocks
     {
         Lock = null,
         Warning = !copy.IsIncomplete ? copy.Warning
+            : copy.IsFolder ? UnfinishedFolderWarning(copy)
             : $"Docker volume {copy.EngineName} on node {copy.Hostname} is left from an unfinished move, and may be "
                 + $"partial. If the source is lost, select it with {copy.ResetCommand()}",
     });
@@ -125,8 +128,12 @@ public static class VolumeLocks
         && StoredKinds.Of(volumeLock.Table).Find(state.AllNamespaces, volumeLock.Operation)
             is null or IVolumeOperation { IsFinished: true };
 
+    private static string UnfinishedFolderWarning(Volume copy) =>
+        $"a move or restore may have left files beside {copy.HostPath!.Source} on node {copy.Hostname}. To delete "
+        + $"them: swarmnet volume rm --node {copy.Hostname} --copy {copy.EngineName} {copy.PathArguments()}";
+
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
-        VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
+        VolumeMounts.WithPaths(state, task).Any(mount => mount.Name == copy.Name)
         || (task.Allocation?.Shared ?? []).Any(shared => SharesVolumesOf(state, task, shared)
             && state.Task(shared.TaskId) is { } owner && Uses(state, owner, copy));
 

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
 
@@ -8,6 +10,11 @@ public sealed record VolumeMount(string Name, Mount Mount)
 {
     /// <summary>Null unless it is one of the <see cref="KeptVolumes"/>.</summary>
     public ImageVolumeOwner? Owner { get; init; }
+
+    public bool IsPath => PathNames.IsHostPath(EngineNames.DisplayName(Name));
+
+    /// <summary>The mount's source is a host path above or below the one that has this name.</summary>
+    public bool IsIndirect { get; init; }
 
     /// <summary>Whether the volume is on the node's own disk. An existing volume decides this, because Docker ignores a
     /// mount's driver options for it.</summary>
@@ -31,12 +38,22 @@ public static class VolumeMounts
     public static ImmutableArray<VolumeMount> Of(StateSnapshot state, ServiceSpec spec, ServiceId service, int slot) =>
         Of(spec, service, slot).AddRange(KeptVolumes.Of(state, spec, slot).Select(KeptVolumes.MountOf));
 
+    /// <summary>Also the host paths that have records. A move, a backup and a restore treat both alike.</summary>
+    public static ImmutableArray<VolumeMount> WithPaths(StateSnapshot state, ServiceTask task) => Of(state, task)
+        .AddRange(PathCopies.MountsOf(state, state.SpecOf(task), task.Slot, task.NodeId ?? task.PinnedNode));
+
+    /// <inheritdoc cref="WithPaths(StateSnapshot, ServiceTask)"/>
+    public static ImmutableArray<VolumeMount> WithPaths(
+        StateSnapshot state, ServiceSpec spec, ServiceId service, int slot) =>
+        Of(state, spec, service, slot).AddRange(PathCopies.MountsOf(state, spec, slot, node: null));
+
     /// <summary>Only the volumes that the spec states.</summary>
     public static ImmutableArray<VolumeMount> Of(ServiceSpec spec, ServiceId service, int slot) =>
     [
         .. from mount in SpecReferences.VolumesOf(spec).Where(IsNamed)
            let name = TryExpand(mount.Source, spec, service, slot) ?? ""
            where name.Length > 0 && !name.Contains('/') && EngineNames.ProblemOf(spec.Namespace, name) is null
+               && !PathNames.IsHostPath(name)
            select new VolumeMount(EngineNames.Of(spec.Namespace, name), mount),
     ];
 
@@ -71,7 +88,8 @@ public static class VolumeMounts
         state.In(copy.Namespace).ServiceNamed(ServiceNameOf(slot));
 
     public static bool CanWrite(StateSnapshot state, ServiceTask task, Volume volume) =>
-        Of(state, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
+        WithPaths(state, task)
+            .Any(use => use is { IsIndirect: false, Mount.ReadOnly: false } && use.Name == volume.Name);
 
     /// <summary>A rejected task still needs its volumes until it is retried.</summary>
     public static bool NeedsVolumes(ServiceTask task) => task.IsDesiredToRun()
@@ -79,7 +97,8 @@ public static class VolumeMounts
 
     /// <summary>The tasks on the volume's node that mount it, in any state.</summary>
     public static IEnumerable<ServiceTask> TasksOn(StateSnapshot state, Volume volume) =>
-        state.TasksOn(volume.NodeId).Values.Where(task => Of(state, task).Any(mount => mount.Name == volume.Name));
+        state.TasksOn(volume.NodeId).Values
+            .Where(task => WithPaths(state, task).Any(mount => mount.Name == volume.Name));
 
     /// <summary>For each slot of the service, the newest task that has run.</summary>
     public static Dictionary<int, ServiceTask> LastRunOf(StateSnapshot state, ServiceId service) =>

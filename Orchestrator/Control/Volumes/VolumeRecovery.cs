@@ -32,7 +32,10 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             if (MayBeFromRecoveryDrill(volume.Identity!))
                 copy = copy.AsStale();
             else if (volume.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
-                MergeSuccessor(successor.ToIdentity(copy.Name) with { Owner = copy.Owner });
+                MergeSuccessor(successor.ToIdentity(copy.Name) with
+                {
+                    Owner = copy.Owner, HostPath = copy.HostPath,
+                });
             Merge(copy, volume.Identity!);
         }
         return [.. _changeSet.Changes, .. _evictions.Values];
@@ -61,6 +64,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             IsLabelled = dockerVolume.Id == identity.Id, // the Docker volume has a label with the copy's ID
             Owner = identity.Owner ?? _changeSet.CopiesOf(identity.Name).Select(copy => copy.Owner)
                 .FirstOrDefault(owner => owner is not null),
+            HostPath = identity.HostPath, IsManagedPath = identity.HostPath is not null,
         };
 
     private bool IsBeingRemoved(Volume copy) =>

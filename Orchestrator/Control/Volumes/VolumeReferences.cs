@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -24,6 +25,8 @@ public sealed class VolumeReferences(StateSnapshot state, (Service Service, Serv
     {
         if (VolumeLocks.ReasonOf(copy) is { } lockReason)
             return $"{lockReason}: wait until that has finished, or cancel it";
+        if (copy is { IsFolder: true, IsActive: true } && !NestedPaths.MustMove(state, copy))
+            return null; // only its record ends
         if (copy is { IsStale: true, IsIncomplete: false }) // it was replaced, but still has usable data
             return RejectionIfMayBeNewest(copy.Name, mayBeNewerThanState: false);
         var user = _users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)

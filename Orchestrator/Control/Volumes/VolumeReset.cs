@@ -1,5 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -16,7 +17,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
     /// <summary>Makes the next task start on a new, empty copy.</summary>
     public IEnumerable<Change> ToEmptyCopy()
     {
-        VolumeErrors.RequireUnlocked(state.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(state, state.CopiesOf(name));
         if (!state.CopiesOf(name).Any())
             RecordHandMadeCopiesAsStale();
         var replaced = CopiesToGiveUp();
@@ -28,7 +29,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
     /// <param name="chosen">the Docker name of the copy; empty for the default</param>
     public IEnumerable<Change> ToCopyOn(Node node, string chosen)
     {
-        VolumeErrors.RequireUnlocked(state.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(state, state.CopiesOf(name));
         if (node.IsOutdated) // even if it is down, because no task could start there
             throw StorageException.Conflict(OutdatedNodes.Describe(node));
         var target = new ResetTarget(state, node, _changeSet.New(name, node, requestId)).Require(chosen);
@@ -38,8 +39,8 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         MarkStaleOrThrowIfInUse(replaced);
         var activated = target with
         {
-            IsStale = false, IsIncomplete = false, IsPerNode = hasCopyPerReplica, IsCreated = true, Warning = "",
-            IsUnlisted = false,
+            IsStale = false, IsIncomplete = false, IsCreated = true, Warning = "", IsUnlisted = false,
+            IsPerNode = hasCopyPerReplica || target.HostPath is not null,
             IsLabelled = false, // may be hand-made; VolumeController sets this again if it finds the ID label
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))], // takes over their replicas
         };
@@ -49,6 +50,8 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         // choice must win there, so the target gets a new generation even if it was active already.
         var newest = _changeSet.WithNextGeneration(activated);
         _changeSet.PutKeepingGeneration(newest); // unlike Put, does not raise the generation a second time
+        foreach (var copy in replaced)
+            NestedPaths.Follow(state, _changeSet, copy, newest);
         var evictions = Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)
             .Concat(target.IsActive ? [] : KeptVolumeEvictions.For(state, newest, now));
         return [.. _changeSet.Changes, .. evictions.DistinctBy(change => (change.Table, change.Key))];

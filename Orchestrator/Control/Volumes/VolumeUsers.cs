@@ -9,7 +9,7 @@ public sealed class VolumeUsers(StateSnapshot state)
             || state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
         from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
         where VolumeMounts.NeedsVolumes(task)
-        from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
+        from name in VolumeMounts.WithPaths(state, task).Select(mount => mount.Name).Distinct()
         select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
 
     /// <summary>The tasks that mount the volume on its node, and the unscheduled ones that will.</summary>
@@ -19,7 +19,7 @@ public sealed class VolumeUsers(StateSnapshot state)
         : [];
 
     /// <summary>The Docker volume was created, but its node now reports it as absent or replaced.</summary>
-    public bool IsMissing(Volume volume) => volume.IsCreated && !AwaitsListing(volume)
+    public bool IsMissing(Volume volume) => volume is { IsCreated: true, IsFolder: false } && !AwaitsListing(volume)
         && state.Node(volume.NodeId)?.Description is { } node && HasCompleteInventory(node)
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 
@@ -40,8 +40,8 @@ public sealed class VolumeUsers(StateSnapshot state)
 
     /// <summary>An unscheduled task will use a volume that is bound like a local PersistentVolume, or that has the data
     /// of the task's replica (slot). The tasks of a global service use the volume on every node.</summary>
-    private bool WillUse(ServiceTask task, Volume volume) => VolumeMounts.SlotOf(state, task) is { } slot
-        && (volume.IsBound || volume.Slots.Contains(slot) || state.SpecOf(task).Mode.IsGlobal);
+    private bool WillUse(ServiceTask task, Volume volume) => task.PinnedNode is null
+        && (volume.Serves(state, task) || state.SpecOf(task).Mode.IsGlobal);
 
     /// <summary>Placeholder tasks for a cron job, which needs its volumes between its runs too.</summary>
     private static IEnumerable<ServiceTask> NextRunOf(Service service) =>

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -11,11 +12,17 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     private readonly VolumeChangeSet _changeSet = new(state, now);
 
     /// <inheritdoc cref="VolumeReset.ToEmptyCopy"/>
-    public IEnumerable<Change> Reset() => new VolumeReset(state, name, requestId, now).ToEmptyCopy();
+    public IEnumerable<Change> Reset() =>
+        ResetOfPath()?.Unbind() ?? new VolumeReset(state, name, requestId, now).ToEmptyCopy();
 
     /// <inheritdoc cref="VolumeReset.ToCopyOn"/>
-    public IEnumerable<Change> ResetTo(Node node, string chosen = "") =>
-        new VolumeReset(state, name, requestId, now).ToCopyOn(node, chosen);
+    public IEnumerable<Change> ResetTo(Node node, string chosen = "")
+    {
+        if (chosen.Length > 0 || ResetOfPath() is not { } reset)
+            return new VolumeReset(state, name, requestId, now).ToCopyOn(node, chosen);
+        reset.BindTo(node);
+        return reset.Changes;
+    }
 
     /// <summary>Requests the deletion of the data. Each record is removed once its node has confirmed that.</summary>
     /// <param name="node">null: on all nodes</param>
@@ -27,7 +34,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         if (all.Count == 0)
             throw VolumeErrors.NotFound(name);
         var copies = all.Where(copy => node is null || copy.NodeId == node.Id)
-            .Where(copy => IsSelected(copy, onlyStale, incomplete)).ToArray();
+            .Where(copy => IsSelected(copy, onlyStale, incomplete))
+            // The record of a stale folder lets a move return to that folder.
+            .Where(copy => !(onlyStale && node is null && copy.IsFolder)).ToArray();
         if (copies.Length == 0)
             throw StorageException.Missing($"volume {_displayName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
@@ -50,6 +59,11 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     internal static Volume WithRemovalRequest(Volume copy, string requestId) =>
         copy with { RemovalId = $"{requestId}/{copy.Id}", Warning = "" };
 
+    /// <returns>null unless the name is that of a host path</returns>
+    private PathReset? ResetOfPath() => _changeSet.CopiesOf(name) is [{ HostPath: { } path } copy, ..]
+        ? new(state, copy.Namespace, path.Source, now)
+        : null;
+
     private static bool IsSelected(Volume copy, bool onlyStale, string? incomplete)
     {
         if (incomplete is not null)
@@ -61,7 +75,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 
     private void RequestRemoval(Volume copy)
     {
-        if (state.Node(copy.NodeId) is not { } host)
+        if (copy is { IsManagedPath: true, IsActive: true })
+            NestedPaths.FoldersIn(state, copy).ForEach(_changeSet.Delete);
+        if (state.Node(copy.NodeId) is not { } host || copy is { IsFolder: true, IsIncomplete: false })
             _changeSet.Delete(copy);
         else if (host.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
             _changeSet.Put(WithRemovalRequest(copy, requestId));

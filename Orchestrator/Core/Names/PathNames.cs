@@ -10,6 +10,7 @@ public static class PathNames
 {
     public const string ProjectRoot = "./.";
 
+    private const string HostPathPrefix = "host-path.";
     private const int MaxSecretNameLength = 64;
 
     private const int HashDigits = 10;
@@ -23,7 +24,10 @@ public static class PathNames
     public static string AnonymousVolumeOf(string service, string target) => Encode($"{service}.", $".{target}");
 
     /// <summary>For the record of an absolute path: <c>host-path.srv.db</c> for <c>/srv/db</c>.</summary>
-    public static string OfHostPath(string path) => Encode("host-path.", $".{path}");
+    public static string OfHostPath(string path) => Encode(HostPathPrefix, $".{MountSources.Normalize(path)}");
+
+    /// <summary>Whether a volume's name is one of <see cref="OfHostPath"/>, which no mount may have.</summary>
+    public static bool IsHostPath(string volume) => volume.StartsWith(HostPathPrefix, StringComparison.Ordinal);
 
     /// <summary>The names that the path's volume can have: that of a file, then that of a folder.</summary>
     public static string[] VolumesOf(string stack, string path) =>

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Backups.Restic;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Backups;
 
@@ -104,11 +105,11 @@ internal sealed class ResticSession(
             ResticOperation.List => await repository.ListAsync(creates: false, ct),
             ResticOperation.Prepare => await repository.PrepareAsync(ct),
             ResticOperation.Precopy or ResticOperation.BackUpLive or ResticOperation.BackUpStopped =>
-                await repository.BackUpAsync(await LocateCheckedVolumeAsync(ct), ct),
+                await BackUpFilesAsync(repository, ct),
             ResticOperation.BackUpStream => await repository.BackUpAsync(WriteInputAsync, ct),
             ResticOperation.Prune => await repository.PruneAsync(ct),
-            ResticOperation.RestoreFiles =>
-                await repository.RestoreAsync(await Volumes.CreateVolumeAsync(request.Volume!, ct), ct),
+            ResticOperation.RestoreFiles => await RestoreFilesAsync(repository, ct),
+            ResticOperation.SwitchFolder => await SwitchFolderAsync(ct),
             ResticOperation.RestoreStream => await repository.RestoreAsync(SendOutputAsync, ct),
             ResticOperation.CopyVolume => await CopyVolumeAsync(ct),
             ResticOperation.Verify => await repository.VerifyAsync(ct),
@@ -117,6 +118,32 @@ internal sealed class ResticSession(
         };
 
     private IVolumeRuntime Volumes => volumes ?? throw new ResticException("this node's runtime has no volumes");
+
+    private async Task<ResticResult> BackUpFilesAsync(ResticRepository repository, CancellationToken ct)
+    {
+        using var files = await PathFiles.OpenAsync(Volumes, request.Volume!, ct);
+        if (files is null)
+            return await repository.BackUpAsync(await LocateCheckedVolumeAsync(ct), ct);
+        files.RequireReadable();
+        if (request.Operation == ResticOperation.BackUpStopped)
+            await files.RequireUnusedAsync(PathUsers.Tasks, ct);
+        await RequireNotEmptiedAsync(ct);
+        return await repository.BackUpAsync(files.FullPath, ct, files);
+    }
+
+    private async Task<ResticResult> RestoreFilesAsync(ResticRepository repository, CancellationToken ct)
+    {
+        using var replacement = await FolderReplacement.OpenAsync(Volumes, request.Volume!, ct);
+        return await repository.RestoreAsync(
+            await (replacement?.PrepareAsync(ct) ?? Volumes.CreateVolumeAsync(request.Volume!, ct)), ct);
+    }
+
+    private async Task<ResticResult> SwitchFolderAsync(CancellationToken ct)
+    {
+        using var replacement = await FolderReplacement.OpenAsync(Volumes, request.Volume!, ct);
+        await replacement!.SwitchAsync(ct);
+        return new ResticResult();
+    }
 
     private async Task<ResticResult> CopyVolumeAsync(CancellationToken ct)
     {
@@ -164,7 +191,8 @@ internal sealed class ResticSession(
         var limit = hasLimit ? request.MinDumpBytes : long.MaxValue;
         try
         {
-            if (await volumes.LocateVolumeAsync(request.Volume!, ct) is not { } directory)
+            using var files = await PathFiles.OpenAsync(volumes, request.Volume!, ct);
+            if ((files?.FullPath ?? await volumes.LocateVolumeAsync(request.Volume!, ct)) is not { } directory)
                 return false;
             var check = Task.Run(() => VolumeFiles.WasRecreated(directory, since, limit, request.MinFileBytes, ct), ct);
             return await check.WaitAsync(ct);

@@ -1,5 +1,14 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
+/// <summary>The containers that count beside the standalone ones that can write.</summary>
+[Flags]
+public enum PathUsers
+{
+    None = 0,
+    Readers = 1,
+    Tasks = 2,
+}
+
 public interface IVolumeRuntime
 {
     /// <summary>The host directory with the volume's data; null if the volume is missing or has another ID.</summary>
@@ -13,6 +22,10 @@ public interface IVolumeRuntime
 
     /// <summary>The name of a running container, task or not, that mounts the volume; null if none does.</summary>
     Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct);
+
+    /// <summary>The name of a running container that mounts one of the host paths, or something inside it.</summary>
+    Task<string?> FindPathUserAsync(string[] paths, PathUsers users, CancellationToken ct) =>
+        Task.FromResult<string?>(null);
 
     /// <summary>Deletes the volume and the stopped task containers that mount it. Succeeds if it is gone.</summary>
     /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>

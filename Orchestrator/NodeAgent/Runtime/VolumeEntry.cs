@@ -41,6 +41,9 @@ internal sealed class VolumeEntry : IDisposable
     /// <summary>A path to this open entry, for calls that take no handle. Never use it for a link.</summary>
     public string HandlePath => $"/proc/self/fd/{Descriptor}";
 
+    /// <summary>The <see cref="HandlePath"/> for a child process, which does not inherit the descriptor.</summary>
+    public string HandlePathForChild => $"/proc/{Environment.ProcessId}/fd/{Descriptor}";
+
     public bool IsEmpty => !Names().Any();
 
     private int Type => _status.Mode >> 12;

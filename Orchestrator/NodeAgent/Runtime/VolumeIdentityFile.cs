@@ -10,6 +10,7 @@ internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
     private const string RestoreIdPrefix = "fork="; // restoring a cluster backup forks the cluster's history
+    private const string PathPrefix = "path=";
     private const string OwnerPrefix = "owner=";
 
     /// <summary>Limits the reported volume list, so that the node's description stays below its size limit.</summary>
@@ -58,8 +59,8 @@ internal static class VolumeIdentityFile
         Path.GetFileName(dataDir) == "_data" ? Path.Combine(Path.GetDirectoryName(dataDir)!, Name) : null;
 
     /// <summary>Writes eight lines, one for each field. If another volume has replaced this one, eight more lines have
-    /// its identity. An image's volume then has a line with its owner. If a cluster restore issued the identity, a
-    /// last line such as <c>fork=ID</c> has the restore's ID.</summary>
+    /// its identity. An image's volume then has a line with its owner, and a host path one with that path. If a
+    /// cluster restore issued the identity, a last line such as <c>fork=ID</c> has the restore's ID.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.StoredDataId, // the data ID stays the same when a volume moves
         identity.Generation, StateOf(identity),
@@ -67,6 +68,9 @@ internal static class VolumeIdentityFile
         string.Join(' ', identity.Slots), identity.Signature, // Slots: the replicas whose data is here, such as db.1
         identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
         + (identity.Owner is { } owner ? $"{OwnerPrefix}{owner.ToText()}\n" : "")
+        + (identity.HostPath is { } path
+            ? $"{PathPrefix}{Uri.EscapeDataString(path.Source)} {Uri.EscapeDataString(path.Name)} {path.IsWritable}\n"
+            : "")
         + (identity.RestoreId is { } restoreId ? RestoreIdPrefix + restoreId : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
@@ -93,6 +97,11 @@ internal static class VolumeIdentityFile
             RestoreId = hasRestoreId ? lastLine[RestoreIdPrefix.Length..] : null,
             Owner = rest.Split('\n') is [.., var line, _] && line.StartsWith(OwnerPrefix, StringComparison.Ordinal)
                 ? ImageVolumeOwner.FromText(line[OwnerPrefix.Length..])
+                : null,
+            HostPath = rest.Split('\n') is [.., var words, _] && words.StartsWith(PathPrefix, StringComparison.Ordinal)
+                && words[PathPrefix.Length..].Split(' ').Select(Uri.UnescapeDataString).ToArray()
+                    is [var source, var relative, var isWritable]
+                ? new() { Source = source, Name = relative, IsWritable = isWritable == bool.TrueString }
                 : null,
         };
     }

@@ -33,7 +33,8 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
         ResticStreamRequest { Operation: ResticOperation.BackUpStopped, Volume: { } volume } restic => (stream, ct) =>
-            runners.VolumeReads.RunAsync(volume.EngineName, stop => _restic.ServeAsync(restic, stream, stop), ct),
+            runners.VolumeReads.RunAsync(
+                volume.Place?.Copy ?? volume.EngineName, stop => _restic.ServeAsync(restic, stream, stop), ct),
         ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
         TestServerStreamRequest test when agent.Runtime is DockerRuntime { Images: { } store } =>
             new TestServerSession(agent, test, new SpareResources(agent.Options, () => store.Directories)).RunAsync,

@@ -122,6 +122,8 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
     {
         if (monitor.Current is not { RuntimeError.Length: 0 } node)
             return null;
+        if (request.Volume.Place is not null)
+            return new VolumeRemovalResult { RemovalId = request.Id, Error = await DiscardAsync(runtime, request, ct) };
         if (request.Volume.HasBecomeCurrent(node.Volumes?.Find(request.Volume.EngineName)))
             return new VolumeRemovalResult
             {
@@ -142,6 +144,22 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         {
             LogRetry(e.Message);
             return null;
+        }
+    }
+
+    /// <summary>Deletes the files that an unfinished move or restore has left beside a folder.</summary>
+    /// <returns>the error; empty if they are gone</returns>
+    private static async Task<string> DiscardAsync(IVolumeRuntime runtime, VolumeRemoval request, CancellationToken ct)
+    {
+        try
+        {
+            using var replacement = await FolderReplacement.OpenAsync(runtime, request.Volume, ct);
+            await Task.Run(() => replacement?.Discard(), ct);
+            return "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or RuntimeException)
+        {
+            return e is FileNotFoundException ? "" : e.Message;
         }
     }
 

@@ -58,7 +58,7 @@ internal static class PathRoutes
         new("GET /swarmnet/v1/nodes/{id}/paths", "listNodePaths", "List a node's bound paths in all namespaces")
         {
             Description = "The warnings describe the effect of draining or removing the node.",
-            Parameters = [new("id", "Name or ID of the node.")],
+            Parameters = [new("id", "Name or ID of the node."), new("moves", "`true` omits the warnings for paths that move or are restored.")],
             Response = Paths,
             Errors = [404],
         },

@@ -12,7 +12,7 @@ internal static class VolumeMoveRoutes
         new("POST /swarmnet/v1/volumes/{name}/move", "moveVolume", "Start moving a volume to another node")
         {
             Description = "Volumes that share tasks with it move too. The move continues in the background.",
-            Parameters = [Name, new("node", "Name or ID of the target node. Required."), From],
+            Parameters = [Name, new("node", "Name or ID of the target node. Required."), From, new("with", "Another volume or host path to move from the same node. Can be repeated.")],
             Response = RouteBody.Of(VolumeJson.Wire.VolumeMoveDto),
             Errors = [400, 404, 409],
         },

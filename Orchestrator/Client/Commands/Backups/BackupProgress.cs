@@ -168,6 +168,7 @@ internal sealed class BackupProgress(Invocation cli, string volume)
         "pruning" => "removing old snapshots",
         "restoring" => "filling a new copy",
         "starting" => "starting the task on the new copy, without traffic",
+        "switching" => "putting the restored files at their path",
         "importing" => "running the restore command",
         var other => other,
     };

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Backups;
@@ -39,7 +40,7 @@ internal static class RepositoryFlags
     public static string VolumeOrCluster(Invocation cli) => (cli.Arguments, cli.IsOn("--cluster")) switch
     {
         ([], true) => "",
-        ([{ Length: > 0 } name], false) => SlotTemplates.Normalize(name),
+        ([{ Length: > 0 } name], false) => SlotTemplates.Normalize(cli.VolumeName(name)),
         _ => throw CliException.Usage("give either the name of a volume or --cluster"),
     };
 

@@ -81,11 +81,14 @@ internal static class SnapshotCommands
 
     private static async Task<int> RestoreAsync(Invocation cli, CancellationToken ct)
     {
-        var volume = cli.Arguments[0] is { Length: > 0 } name ? name : throw CliException.Usage("the name is empty");
+        var volume = cli.Arguments[0] is { Length: > 0 } name
+            ? cli.VolumeName(name)
+            : throw CliException.Usage("the name is empty");
         var request = new VolumeRestoreDto
         {
             Repository = RepositoryFlags.Read(cli), Node = cli.Text("--node"), Snapshot = cli.Text("--snapshot"),
-            From = cli.Text("--from"), Command = RepositoryFlags.Command(cli),
+            From = cli.Text("--from") is { } from ? cli.VolumeName(from) : null,
+            Command = RepositoryFlags.Command(cli),
             Force = cli.IsOn("--force") ? true : null,
         };
         var started = await cli.Api.RestoreVolumeAsync(volume, request, ct);

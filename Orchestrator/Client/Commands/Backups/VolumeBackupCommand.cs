@@ -13,7 +13,7 @@ internal static class VolumeBackupCommand
     private static readonly string[] StartFlags = ["--detach", "--accept"];
 
     public static CliCommand Build() => new(
-        "volume backup", "Back up a volume with restic now, or set its backup policy with flags.", RunAsync)
+        "volume backup", "Back up a volume or host path with restic now, or set its policy with flags.", RunAsync)
     {
         Examples =
         [
@@ -144,7 +144,7 @@ internal static class VolumeBackupCommand
         var like = cli.Text("--like");
         if (like is "")
             throw CliException.Usage("--like is empty");
-        var basePolicy = like is null ? old : await PolicyToCopyAsync(cli, like, ct);
+        var basePolicy = like is null ? old : await PolicyToCopyAsync(cli, cli.VolumeName(like), ct);
         var dump = cli.Choice("--dump", DumpPreset.Names);
         var (command, restore) = CommandsOf(cli);
         var consistency = cli.Choice("--consistency", "stop", "command", "live")

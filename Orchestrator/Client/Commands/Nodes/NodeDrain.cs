@@ -25,7 +25,7 @@ internal static class NodeDrain
         PlansFirstChange = true,
         Flags =
         [
-            Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
+            Flag.Switch(MoveVolumes, "Move volumes and project paths too; their tasks run until the data is copied"),
             Flag.Text("--deadline", "Stop remaining tasks after this time, even beyond --max-unavailable (default 1m, "
                 + "which spares tasks with volumes and a budget, and jobs that may not be restarted)", "duration"),
             Flag.Switch("--detach", "Do not wait for the tasks to leave", "-d"),
@@ -50,7 +50,7 @@ internal static class NodeDrain
         else if (node.Spec.Labels?.ContainsKey(LabelNames.MoveVolumes) == true)
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
         var warnings = movesVolumes ? "" : await NodeVolumes.DrainWarningsAsync(cli, node.Id, ct);
-        var pathWarnings = await cli.Api.PathWarningsAsync(node.Id, ct);
+        var pathWarnings = await cli.Api.PathWarningsAsync(node.Id, movesVolumes, ct);
         var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(cli, node.Id, ct);
         if (warnings.Length > 0)
             warnings += $"To take the volumes along, add {MoveVolumes}.\n";

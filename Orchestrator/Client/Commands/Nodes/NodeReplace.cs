@@ -33,7 +33,7 @@ internal sealed class NodeReplace(Invocation cli)
     {
         var node = await PlanAsync(ct);
         ShowPlan();
-        cli.Error.Write(await cli.Api.PathWarningsAsync(node.NodeId, ct));
+        cli.Error.Write(await cli.Api.PathWarningsAsync(node.NodeId, moves: true, ct));
         // Reason is set if a volume is skipped. Included is set if another volume's restore covers it.
         var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
         if (!cli.IsOn("--force") && (!node.Removed || restores.Count > 0))

@@ -10,7 +10,9 @@ internal static class NodeVolumes
         CollectWarningsAsync(
             cli, node,
             (view, name, copy) =>
-                copy is { Slots.Count: > 0, MovesInDrain: not true } ? DrainWarning(view, name, copy) : "",
+                copy is { Slots.Count: > 0, MovesInDrain: not true } && !PathNames.IsHostPath(name)
+                    ? DrainWarning(view, name, copy)
+                    : "",
             ct);
 
     /// <summary>The warnings for a drain with an explicit deadline, at which every task is stopped.</summary>

@@ -30,7 +30,8 @@ internal sealed class MoveWatcher(Invocation cli)
         VolumeMoveDto.Failed => "the move failed",
         VolumeMoveDto.Cancelled => "the move was cancelled",
         _ => $"{move.Phase} to move to {move.To}",
-    } + (move.Message is null ? "" : $": {move.Message}");
+    } + (move.Message is null ? "" : $": {move.Message}")
+        + (move is { Phase: VolumeMoveDto.Completed, Note: { } note } ? $"; {note}" : "");
 
     /// <returns>whether all volumes have moved</returns>
     public async Task<bool> FollowDrainAsync(string node, CancellationToken ct)

@@ -37,12 +37,15 @@ internal static class PathClient
             PathJson.Wire.BoundPathsDto, ct);
 
     /// <summary>One warning for each service whose host paths stay on the node when it is drained or removed.</summary>
-    public static async Task<string> PathWarningsAsync(this ApiClient api, string node, CancellationToken ct)
+    /// <param name="moves">the command moves or restores the bound paths</param>
+    public static async Task<string> PathWarningsAsync(
+        this ApiClient api, string node, bool moves, CancellationToken ct)
     {
         // The node command reports all errors.
         var pinned = await OptionalCall.TryAsync(
             () => api.GetAsync(
-                ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct),
+                ApiQuery.With(ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), ("moves", moves ? "1" : null)),
+                () => PathJson.Wire.BoundPathsDto, ct),
             _ => true);
         return string.Concat((pinned?.Warnings ?? []).Select(warning => $"Warning: {warning}\n"));
     }

@@ -12,7 +12,7 @@ internal static class VolumeChanges
     public static CliCommand BuildRemove() => new(
         "volume rm", "Delete unused volumes and their data.",
         (cli, ct) => BatchRun.EachAsync(
-            cli, name => RemoveAsync(cli, name, cli.IsOn("--stale"), cli.Text("--copy"), ct)))
+            cli, name => RemoveAsync(cli, cli.VolumeName(name), cli.IsOn("--stale"), cli.Text("--copy"), ct)))
     {
         Examples = ["swarmnet volume rm shop_data", "swarmnet volume rm --stale shop_data"],
         Names = VolumeClient.Kind,
@@ -38,7 +38,7 @@ internal static class VolumeChanges
 
     public static CliCommand BuildReset() => new(
         "volume reset", "Unbind volumes from their nodes, so that tasks start on empty ones. No data is deleted.",
-        (cli, ct) => BatchRun.EchoEachAsync(cli, name => name is ['/' or '.', ..]
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => VolumeClient.IsPath(name)
             ? ResetPathAsync(cli, name, ct)
             : ResetAsync(cli, name, ct)))
     {
@@ -59,7 +59,8 @@ internal static class VolumeChanges
     {
         await cli.Api.ResetVolumeAsync(name, cli.Text("--node"), cli.Text("--copy"), ct);
         foreach (var copy in await CopiesAsync(cli, name, ct))
-            cli.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
+            cli.Error.WriteLine($"{(copy.IsFolder == true ? "The folder" : $"Docker volume {copy.EngineName}")} on "
+                + $"node {copy.Node} is "
                 + (IsStaleOrIncomplete(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
     }
 
@@ -78,8 +79,8 @@ internal static class VolumeChanges
         var listed = new List<string>();
         foreach (var volume in await cli.Api.ListVolumesAsync(null, ct))
         {
-            var stale = volume.Copies.Where(
-                copy => copy.State == VolumeCopyDto.Stale && (node is null || copy.NodeId == node)).ToList();
+            var stale = volume.Copies.Where(copy => copy is { State: VolumeCopyDto.Stale, IsFolder: null }
+                && (node is null || copy.NodeId == node)).ToList();
             if (stale.Count == 0)
                 continue;
             // Without a reachable current copy, a stale one may be all that is left of the data.
@@ -117,18 +118,20 @@ internal static class VolumeChanges
         Invocation cli, string name, bool onlyStale, string? incomplete, CancellationToken ct)
     {
         var node = await SelectedNodeIdAsync(cli, ct);
-        var targets = (await CopiesAsync(cli, name, ct))
-            .Where(copy => node is null || copy.NodeId == node)
+        var copies = (await CopiesAsync(cli, name, ct))
+            .Where(copy => node is null ? !onlyStale || copy.IsFolder is null : copy.NodeId == node)
             .Where(copy => incomplete is not null
                 ? copy.State == VolumeCopyDto.Incomplete && copy.EngineName == incomplete
-                : !onlyStale || copy.State == VolumeCopyDto.Stale)
-            .Select(copy => copy.Id).ToHashSet();
+                : !onlyStale || copy.State == VolumeCopyDto.Stale).ToList();
+        var targets = copies.Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && cli.IsOn("--force"))
             return;
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
         await cli.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, cli.IsOn("--force") && !onlyStale, ct);
+        foreach (var folder in copies.Where(copy => copy is { IsFolder: true, EngineName: "" }))
+            cli.Error.WriteLine($"The files on node {folder.Node} stay at their path. Only their record is removed.");
         var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {

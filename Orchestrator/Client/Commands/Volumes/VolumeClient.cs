@@ -1,4 +1,5 @@
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
@@ -8,6 +9,12 @@ internal static class VolumeClient
 
     public static ArgumentKind Kind { get; } = new("volume", async (api, ct) =>
         (await api.ListVolumesAsync(null, ct)).Select(volume => volume.Name));
+
+    public static bool IsPath(string argument) => argument is ['/' or '.', ..];
+
+    /// <param name="argument">the name of a volume, or a host path</param>
+    public static string VolumeName(this Invocation cli, string argument) =>
+        IsPath(argument) ? PathNames.OfHostPath(Path.GetFullPath(argument, cli.Context.Folder)) : argument;
 
     /// <param name="node">null: all nodes</param>
     public static Task<IReadOnlyList<ClusterVolumeDto>> ListVolumesAsync(
@@ -28,10 +35,12 @@ internal static class VolumeClient
             ApiQuery.With(ApiQuery.Path(Collection, name, "/reset"), ("node", node), ("copy", copy)), body: null, ct);
 
     public static Task<VolumeMoveDto> MoveVolumeAsync(
-        this ApiClient api, string name, string node, string? from, CancellationToken ct) =>
+        this ApiClient api, List<string> names, string node, string? from, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With(ApiQuery.Path(Collection, name, "/move"), ("node", node), ("from", from)), body: null,
-            VolumeJson.Wire.VolumeMoveDto, ct);
+            ApiQuery.With(
+                ApiQuery.Path(Collection, names[0], "/move"),
+                [("node", node), ("from", from), .. names.Skip(1).Select(name => ("with", (string?)name))]),
+            body: null, VolumeJson.Wire.VolumeMoveDto, ct);
 
     public static Task<VolumeMoveDto> CancelVolumeMoveAsync(
         this ApiClient api, string name, string? from, CancellationToken ct) =>

@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Volumes;
 
 internal static class VolumeListing
 {
-    public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
+    public static CliCommand BuildList() => new("volume ls", "List the volumes and paths of services.", ListAsync)
     {
         Examples = ["swarmnet volume ls", "swarmnet volume ls --node node2"],
         Flags =
@@ -18,7 +18,8 @@ internal static class VolumeListing
     public static CliCommand BuildInspect() => new(
         "volume inspect", "Show the details of volumes.", (cli, ct) => InspectRun.ShowAsync(
             cli,
-            name => NameSearch.WithHintAsync(cli, VolumeClient.Kind, name, cli.Api.InspectVolumeAsync, ct),
+            name => NameSearch.WithHintAsync(
+                cli, VolumeClient.Kind, cli.VolumeName(name), cli.Api.InspectVolumeAsync, ct),
             volume => Write(cli, volume)))
     {
         Examples = ["swarmnet volume inspect --pretty shop_data"],
@@ -32,15 +33,16 @@ internal static class VolumeListing
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
         var hasBackups = volumes.Exists(volume => volume.Backup is not null);
         var hasRestores = volumes.Exists(volume => BackupReport.RestoreSummary(volume.Backup, cli.Now).Length > 0);
+        var hasPaths = volumes.Exists(volume => volume.Path is not null);
         if (cli.IsOn("--quiet"))
             volumes.ForEach(volume => cli.Out.WriteLine(volume.Name));
         else
-            new ListView<Row>(Columns(cli.Now, hasBackups, hasRestores)).Write(
+            new ListView<Row>(Columns(cli.Now, hasBackups, hasRestores, hasPaths)).Write(
                 cli.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
                 cli.Text("--format"));
     }
 
-    private static Column<Row>[] Columns(DateTimeOffset now, bool hasBackups, bool hasRestores) =>
+    private static Column<Row>[] Columns(DateTimeOffset now, bool hasBackups, bool hasRestores, bool hasPaths) =>
     [
         new("Name", "NAME", row => row.Volume.Name),
         new("Node", "NODE", row => row.Copy.Node),
@@ -48,6 +50,7 @@ internal static class VolumeListing
         new("State", "STATE", row => row.Copy.State + (row.Copy.Operation is { } text ? $" ({text})" : "")),
         new("UsedBy", "USED BY", row => string.Join(", ", row.Copy.UsedBy)),
         new("EngineName", "DOCKER VOLUME", row => row.Copy.EngineName),
+        new("Path", "PATH", row => row.Volume.Path ?? "", IsShown: hasPaths),
         new("LastBackup", "LAST BACKUP",
             row => row.Copy == row.Volume.Copies[0] ? BackupReport.Summary(row.Volume.Backup, now) : "",
             IsShown: hasBackups),
@@ -66,6 +69,7 @@ internal static class VolumeListing
     {
         var text = new PrettyText(cli.Out);
         text.Line("Name", volume.Name);
+        text.Line("Path", volume.Path);
         text.Line("Move", volume.Move is { } move ? MoveWatcher.StateOf(move) : null);
         text.Line("Last backup", BackupReport.Summary(volume.Backup, cli.Now));
         text.Line("Last restore", BackupReport.RestoreSummary(volume.Backup, cli.Now));

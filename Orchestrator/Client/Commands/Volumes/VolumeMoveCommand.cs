@@ -1,15 +1,21 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Client.Commands.Volumes;
 
 internal static class VolumeMoveCommand
 {
     public static CliCommand Build() => new(
         "volume move",
-        "Move a volume and its tasks to another node. The data is copied while the tasks run, and they stop only for "
-        + "the last changes. The old copy is kept until it is pruned.",
+        "Move volumes or host paths, and their tasks, to another node. The data is copied while the tasks run, and "
+        + "they stop only for the last changes. The old copy is kept.",
         RunAsync)
     {
-        Examples = ["swarmnet volume move shop_data node3", "swarmnet volume move --cancel shop_data"],
-        Usage = new("VOLUME [NODE]", Min: 1, Max: 2),
+        Examples =
+        [
+            "swarmnet volume move shop_data node3", "swarmnet volume move /srv/photos /srv/videos node3",
+            "swarmnet volume move --cancel shop_data",
+        ],
+        Usage = ArgumentSyntax.AtLeast(1, "VOLUME... [NODE]"),
         Completes = VolumeClient.Kind,
         Flags =
         [
@@ -22,16 +28,17 @@ internal static class VolumeMoveCommand
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var (name, cancels) = (cli.Arguments[0], cli.IsOn("--cancel"));
-        if (cli.Arguments.Count != (cancels ? 1 : 2))
+        if (cancels ? cli.Arguments.Count > 1 : cli.Arguments.Count == 1)
             throw CliException.Usage(cancels ? "--cancel takes only the volume's name" : "the target node is missing");
+        var names = cli.Arguments.SkipLast(cancels ? 0 : 1).Select(cli.VolumeName).ToList();
         var move = cancels
-            ? await cli.Api.CancelVolumeMoveAsync(name, cli.Text("--from"), ct)
-            : await cli.Api.MoveVolumeAsync(name, cli.Arguments[1], cli.Text("--from"), ct);
+            ? await cli.Api.CancelVolumeMoveAsync(names[0], cli.Text("--from"), ct)
+            : await cli.Api.MoveVolumeAsync(names, cli.Arguments[^1], cli.Text("--from"), ct);
         if (move.Warning is not null)
             cli.Error.WriteLine($"Warning: {move.Warning}.");
-        if (!cancels && move.Volumes.Count > 1)
+        if (!cancels && move.Volumes.Except(names).ToList() is [_, ..] others)
             cli.Error.WriteLine($"These volumes move too, because they share tasks with {name}: "
-                + string.Join(", ", move.Volumes.Skip(1)));
+                + string.Join(", ", others));
         if (!cli.IsOn("--detach"))
         {
             move = await FollowAsync(cli, name, move, ct);
@@ -45,9 +52,9 @@ internal static class VolumeMoveCommand
                     cli.Error.WriteLine($"To move the volume back: swarmnet volume move {name} {move.From}");
                 return ExitCode.Failed;
             }
-            if (!cancels)
+            if (!cancels && move.Volumes.Where(volume => !PathNames.IsHostPath(volume)).ToList() is [_, ..] volumes)
                 cli.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
-                    + $"--stale {string.Join(' ', move.Volumes)}");
+                    + $"--stale {string.Join(' ', volumes)}");
         }
         cli.Out.WriteLine(name);
         return ExitCode.Ok;

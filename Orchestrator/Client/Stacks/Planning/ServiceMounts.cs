@@ -1,4 +1,5 @@
 using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
@@ -95,7 +96,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         var (source, target) = (part.Text("source"), part.Text("target"));
         var readOnly = part.Flag("read_only");
         var consistency = part.Text("consistency");
-        var pathVolume = part.Text(PlannedPathVolume.Key);
+        var (pathVolume, backup) = (part.Text(PlannedPathVolume.Key), part.Child(BackupSection.Key));
         var (bind, volume, tmpfs) = (part.Child("bind"), part.Child("volume"), part.Child(Tmpfs));
         part.ReportUnknownKeys();
         CheckRequiredKeys(part, item.Location, type, source, target);
@@ -114,6 +115,11 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         mount.ReadOnly = readOnly ?? false;
         if (pathVolume is { Length: > 0 })
             ChooseVolume(part, mount, pathVolume);
+        if (backup is not null && mount is { Type: "bind", Source: { } path } && !path.Contains('{'))
+            stack.Volumes.AddBackup(path, backup);
+        else if (backup is not null)
+            part.Error(BackupSection.Key, "in a mount, this applies only to a path without a template: for a volume, "
+                + "move it to the top-level volumes");
         mount.Consistency = consistency;
         mount.BindOptions = bind?.ReadAll(Bind);
         mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);
@@ -152,7 +158,9 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     {
         if (type == "bind")
         {
-            var path = source[0] == '/' ? source : stack.Project.Sources.FullPath(source, location.Source.Folder);
+            var path = source[0] == '/'
+                ? WithoutLinkOfShell(source, location.Source.Folder)
+                : stack.Project.Sources.FullPath(source, location.Source.Folder);
             AddProjectPath(path, source, location);
             return new MountDto { Type = type, Source = path, Target = target };
         }
@@ -162,6 +170,15 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             AddProjectPath(device, device, location);
         return new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options };
     }
+
+    /// <summary>A shell's <c>${PWD}</c> may reach the project folder through a link, such as that to the current
+    /// release. The path then means the same as its relative form.</summary>
+    private string WithoutLinkOfShell(string path, string folder) =>
+        stack.Project.Variables.Find("PWD") is ['/', _, ..] shell && shell != folder
+        && MountSources.IsWithin(path, shell)
+        && stack.Project.Stat(shell) is { } linked && linked.Inode == stack.Project.Stat(folder)?.Inode
+            ? folder + path[shell.TrimEnd('/').Length..]
+            : path;
 
     /// <summary>Records a host path that is relative, or inside the project as <c>${PWD}/data</c> is.</summary>
     private void AddProjectPath(string path, string asWritten, SourceLocation location)

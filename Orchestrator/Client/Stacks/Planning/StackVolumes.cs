@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal sealed class StackVolumes
 {
     private readonly SortedDictionary<string, StackVolume> _volumesByKey = new(StringComparer.Ordinal);
-    private readonly List<(StackVolume Volume, Section Section)> _backups = [];
+    private readonly List<(StackVolume Volume, Section Section, string? Source)> _backups = [];
     private readonly HashSet<string> _mounted = [];
     private readonly ProblemList _problems;
 
@@ -20,7 +20,7 @@ internal sealed class StackVolumes
             var backup = volume.Child(BackupSection.Key);
             _volumesByKey[key] = Plan(key, volume, naming);
             if (backup is not null)
-                _backups.Add((_volumesByKey[key], backup));
+                _backups.Add((_volumesByKey[key], backup, null));
         }
     }
 
@@ -38,11 +38,15 @@ internal sealed class StackVolumes
         return null;
     }
 
+    /// <param name="source">of a bind mount</param>
+    public void AddBackup(string source, Section section) =>
+        _backups.Add((new(PathNames.OfHostPath(source), new VolumeOptionsDto(), IsExternal: true), section, source));
+
     /// <summary>Reads the volumes' backup policies, and marks the secrets that they refer to as used.</summary>
     public ImmutableArray<PlannedBackup> PlanBackups(Stack stack, string name)
     {
         List<PlannedBackup> planned = [];
-        foreach (var (volume, section) in _backups)
+        foreach (var (volume, section, source) in _backups)
         {
             var (sources, location) = (stack.Project.Sources, section.LocationOf(BackupSection.CertificatesKey));
             var policy = new BackupSection(
@@ -50,11 +54,12 @@ internal sealed class StackVolumes
                 file => sources.ReadText(sources.FullPath(file, location.Source.Folder), location))
                 .Read(volume.Name, name);
             if (planned.Exists(other => other.Policy.Volume == policy.Volume))
-                section.Error($"volume {policy.Volume} already has a policy under another key: remove one of the two");
+                section.Error($"{source ?? $"volume {policy.Volume}"} already has a policy under another key: remove "
+                    + "one of the two");
             if (!volume.IsExternal && !_mounted.Contains(volume.Name))
                 _problems.Warning(
                     section.Location, $"{section.Path}: may have no effect: no service mounts this volume");
-            planned.Add(new(policy, section.Location));
+            planned.Add(new(policy, section.Location) { Source = source });
         }
         return [.. planned];
     }

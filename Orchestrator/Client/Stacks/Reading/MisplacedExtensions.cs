@@ -5,7 +5,7 @@ internal static class MisplacedExtensions
 {
     private const string Prefix = "x-swarmnet";
 
-    private const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, "
+    private const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes or in a bind mount, "
         + "x-swarmnet-volume in a mount, x-swarmnet-autoscale or x-swarmnet-pod directly in a service, and "
         + "x-swarmnet-semantics at the top level";
 

@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Control.Backups.RestoreTests;
 
 /// <summary>Derives the empty server of a restore test from a database's task. Pure.</summary>
@@ -64,6 +66,10 @@ public static class IsolatedTemplates
     {
         { Type: MountType.Tmpfs } => mount,
         { Type: MountType.Bind } => mount with { ReadOnly = mount.ReadOnly || data.IsConfiguration(mount) },
+        { Source: var source } when PathNames.IsHostPath(source) && data.Mounts.Any(values =>
+            values.Target == MountSources.Normalize(mount.Target)
+            && values.Content is MountContent.Configuration or MountContent.SingleFile) =>
+            mount with { ReadOnly = true },
         { ReadOnly: true, Source.Length: > 0 } when VolumeDrivers.IsLocal(mount.Volume?.Driver) && !mount.IsScratch()
             && !Volumes.VolumeMounts.IsPerTask(mount) => mount,
         { Target: SharedMemory } => new() { Type = MountType.Tmpfs, Target = mount.Target },

@@ -1,3 +1,7 @@
+using Orchestrator.Control.Upgrades;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>For messages: names the node that has a service's host path, and how to change it.</summary>
@@ -21,8 +25,17 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath
         // A host that has joined again shares its name with its old node, so only the node ID is unambiguous.
         var argument = name == Hostname ? other!.Key : name ?? "NODE";
         var files = path.Name.Length > 0 ? "the project folder" : "the files";
-        return $"copy {files} to {name ?? "another node"}, then run swarmnet volume reset --node {argument} "
+        var reset = $"copy {files} to {name ?? "another node"}, then run swarmnet volume reset --node {argument} "
             + CliArguments;
+        if (!state.AllowsNewFields() || Source.Contains("{{", StringComparison.Ordinal)
+            || PathCopies.At(state, spec.Namespace, Source).FirstOrDefault(one => one.NodeId == node) is not { } copy)
+            return reset;
+        if (state.Node(node) is not { IsDown: false })
+            return KeptVolumes.HasOwnPolicy(state, copy.Name)
+                ? $"restore it from its backup: swarmnet node replace {Hostname}"
+                : reset;
+        var move = $"move it: swarmnet volume move {CliArguments} {argument}";
+        return NestedPaths.HolderOf(state, spec.Namespace, Source, node) is null ? $"{move}; or {reset}" : move;
     }
 
     public override string ToString() => $"path {Source} is on node {Hostname}";

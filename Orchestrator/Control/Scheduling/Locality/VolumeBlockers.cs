@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
@@ -11,13 +12,13 @@ internal sealed class VolumeBlockers(StateSnapshot state, VolumeChangeSet change
     /// <returns>a location that rejects all nodes; null if the task is not blocked</returns>
     public DataLocation? Of(ServiceTask task)
     {
-        var mounts = VolumeMounts.Of(state, task);
+        var mounts = VolumeMounts.WithPaths(state, task);
         var lockedCopy = LockedCopyOf(task, mounts)
             ?? DumpLoads.LoadAwaitedBy(state, changeSet, task, mounts); // a copy that is loading a database dump
         if (lockedCopy is not null)
             return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
         foreach (var mount in mounts)
-            if (VolumeMounts.IsLocal(mount.Mount)
+            if ((VolumeMounts.IsLocal(mount.Mount) || mount.IsPath)
                 && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task, mount))
                     is { } reason)
                 return Blocked(mount.Name, reason);
@@ -42,12 +43,16 @@ internal sealed class VolumeBlockers(StateSnapshot state, VolumeChangeSet change
     {
         if (IsGlobal(task))
             return task.PinnedNode == copy.NodeId;
+        if (copy.HostPath is not null)
+            return copy.Serves(state, task) || MayFailOver(task, mount)
+                || PathCopies.Of(state, state.SpecOf(task), task.Slot).Count == 0;
         var slotCopy = changeSet.OfSlot(copy.Name, state.NameOf(task));
         return slotCopy is null || slotCopy.Id == copy.Id || MayFailOver(task, mount);
     }
 
     private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null;
 
-    private bool MayFailOver(ServiceTask task, VolumeMount mount) =>
-        VolumeFailover.Of(state, task, mount) != FailoverPolicy.Never;
+    private bool MayFailOver(ServiceTask task, VolumeMount mount) => FailoverPolicy.Never != (mount.IsPath
+        ? EffectiveValues.Of(state, task, mount.Mount).OnLoss
+        : VolumeFailover.Of(state, task, mount));
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
@@ -36,7 +37,8 @@ public static class DrainMoves
             .ToHashSet();
         return state.VolumesOn(node.Id).Where(copy => copy.IsActive && (copy.IsBound || !copy.Slots.IsEmpty)
             && !failed.Contains(copy.Name) && (movesAll || KeptVolumes.MustMove(state, copy))
-            && !IsDisposable(state, copy) && !IsMissingAndUnused(state, copy));
+            && !IsDisposable(state, copy) && !IsMissingAndUnused(state, copy)
+            && NestedPaths.MustMove(state, copy) && !NestedPaths.IsPart(state, copy));
     }
 
     /// <summary>For example, the volume of a removed service after <c>docker volume prune</c> on its host.</summary>
@@ -58,7 +60,7 @@ public static class DrainMoves
             return [];
         var group = Remaining(state, node).Where(copy => copy.Lock is null)
             .Select(copy => new MoveGroup(state, [copy], now))
-            .FirstOrDefault(next => next.Copies.All(copy => copy.Lock is null) && !AwaitsStandbys(state, next));
+            .FirstOrDefault(next => next.All.All(copy => copy.Lock is null) && !AwaitsStandbys(state, next));
         return group is null ? [] : Start(state, node, group, id, now);
     }
 
@@ -67,7 +69,7 @@ public static class DrainMoves
     public static bool WouldMove(StateSnapshot state, ServiceTask task, DateTimeOffset now, out string? obstacle)
     {
         obstacle = null;
-        var names = VolumeMounts.Of(state, task).Select(mount => mount.Name).ToList();
+        var names = VolumeMounts.WithPaths(state, task).Select(mount => mount.Name).ToList();
         if (names.Count == 0 || state.Node(task.NodeId) is not { } node
             || Remaining(state, node).FirstOrDefault(copy => names.Contains(copy.Name)) is not { } first)
             return false;

@@ -1,6 +1,8 @@
 using System.Globalization;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Upgrades;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
@@ -28,12 +30,20 @@ public sealed class MoveGroup
         for (var at = 0; at < _copies.Count; at++)
         {
             _copies.AddRange(CoMountedByRemovedServices(_copies[at]));
+            Add(NestedPaths.Around(_state, _copies[at]).Where(copy => NestedPaths.MustMove(_state, copy)));
             foreach (var task in TasksThatFollow(_copies[at]))
                 AddTask(task, changeSet);
         }
     }
 
-    public IReadOnlyList<Volume> Copies => _copies;
+    /// <summary>The host paths that a user has named, in the form of <see cref="Volume.Name"/>.</summary>
+    public ImmutableArray<string> NamedPaths { get; init; } = [];
+
+    public IReadOnlyList<Volume> All => _copies;
+
+    /// <summary>Those to transfer: without the folders that are a part of another copy.</summary>
+    public IReadOnlyList<Volume> Copies =>
+        field ??= _copies.FindAll(copy => !copy.IsFolder || !_copies.Exists(other => other.Contains(copy)));
 
     public IEnumerable<Service> Services => _simulatedTasks.Values.DistinctBy(task => task.ServiceId)
         .Select(task => _state.Service(task.ServiceId)!);
@@ -55,7 +65,7 @@ public sealed class MoveGroup
             return $"more than {MaxVolumes} volumes would have to move together";
         if (_globalTask is not null)
             return $"the global service {_state.SpecOf(_globalTask).Name} uses it, and its tasks cannot change nodes";
-        if (_copies.Select(CopyProblem).FirstOrDefault(problem => problem is not null) is { } copyProblem)
+        if (Copies.Select(CopyProblem).FirstOrDefault(problem => problem is not null) is { } copyProblem)
             return copyProblem;
         var source = _state.Node(_copies[0].NodeId);
         var nodeProblem = NodeProblem(source, _copies[0].Hostname);
@@ -66,7 +76,9 @@ public sealed class MoveGroup
     private string? CopyProblem(Volume copy)
     {
         if (_users.IsMissing(copy) || !copy.IsCreated)
-            return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
+            return $"{copy.Subject()} does not exist on node {copy.Hostname}";
+        if (copy.HostPath is not null && PathProblem(copy) is { } problem)
+            return problem;
         if (copy.Owner is { Slot: 0 } owner)
             return $"volume {copy.DisplayName} belongs to the task of the global service {owner.Service} on node "
                 + $"{copy.Hostname}, which cannot change nodes";
@@ -79,6 +91,32 @@ public sealed class MoveGroup
         return null;
     }
 
+    private string? PathProblem(Volume copy)
+    {
+        if (copy.HostPath!.Source.Contains("{{", StringComparison.Ordinal))
+            return $"{copy.Subject()} is a template: copy its folders, and run swarmnet volume reset --node NODE "
+                + copy.PathArguments();
+        // An absolute path may be a library of terabytes, with other writers.
+        var absolute = Copies.Where(one => one is { IsFolder: true, HostPath.Name: "" }).ToList();
+        if (absolute.Contains(copy) && !NamedPaths.Contains(copy.Name))
+            return $"{copy.Subject()} moves only by name: swarmnet volume move "
+                + string.Join(' ', absolute.Select(one => ShellWords.Quote(one.HostPath!.Source)))
+                + $" NODE{Namespaces.Flag(copy.Namespace)}";
+        return PathCopies.NodeProblem(_state.Node(copy.NodeId));
+    }
+
+    /// <returns>why the node cannot get the host path; null if it can</returns>
+    private string? PathProblem(Volume copy, Node target)
+    {
+        if (NestedPaths.Around(_state, copy with { NodeId = target.Id })
+            .FirstOrDefault(one => one.IsCreated) is { } own)
+            return $"node {own.Hostname} has files of its own for {own.Subject()}: see swarmnet volume ls"
+                + Namespaces.Flag(copy.Namespace);
+        return PathCopies.NodeProblem(target) ?? (NestedPaths.MovesAsData(_state, copy, NamedPaths)
+            ? NestedPaths.ReasonNotToReplace(_state, copy.Name, target.Id)
+            : null);
+    }
+
     /// <summary>Runs the scheduler's filters on the state as it would be after the move.</summary>
     /// <returns>null if the node accepts the copies and all their tasks</returns>
     public string? TargetProblem(Node target)
@@ -89,10 +127,12 @@ public sealed class MoveGroup
         if (!target.IsSchedulable)
             return $"node {name} accepts no tasks: see swarmnet explain node {name}";
         var changeSet = new VolumeChangeSet(_state, _now);
-        foreach (var copy in _copies)
+        foreach (var copy in Copies)
         {
+            if (copy.HostPath is not null && PathProblem(copy, target) is { } pathProblem)
+                return pathProblem;
             if (changeSet.ActiveOn(copy.Name, target.Id) is not null)
-                return $"node {name} has a copy of volume {copy.DisplayName} of its own: see swarmnet volume ls"
+                return $"node {name} has a copy of {copy.Subject()} of its own: see swarmnet volume ls"
                     + Namespaces.Flag(copy.Namespace);
             // Simulates a completed cutover, with a placeholder for the move's lock.
             var moveLock = new VolumeLock { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
@@ -114,11 +154,17 @@ public sealed class MoveGroup
         }
         var simulated = SimulatedTask(service, task.Slot);
         _simulatedTasks.TryAdd((service.Id, task.Slot), simulated);
-        foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, simulated)))
-            if (changeSet.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
-                && !_copies.Exists(copy => copy.Name == other.Name))
-                _copies.Add(other);
+        foreach (var one in (ServiceTask[])[task, simulated])
+        {
+            var node = _copies[0].NodeId;
+            Add(VolumeMounts.Of(_state, one).Select(mount => changeSet.ActiveOn(mount.Name, node)).OfType<Volume>());
+            if (_state.AllowsNewFields())
+                Add(PathCopies.Of(_state, _state.SpecOf(one), one.Slot).Where(copy => copy.NodeId == node));
+        }
     }
+
+    private void Add(IEnumerable<Volume> copies) =>
+        _copies.AddRange([.. copies.ExceptBy(_copies.Select(copy => copy.Name), copy => copy.Name)]);
 
     /// <summary>Places the tasks one by one, so that each sees the earlier ones. Dependent tasks come last.</summary>
     private string? PlacementProblem(StateSnapshot state, Node target)
@@ -156,7 +202,7 @@ public sealed class MoveGroup
         if (slots.IsEmpty)
             return [];
         return _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
-            && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)
+            && !other.IsFolder && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)
             && !DrainMoves.IsMissingAndUnused(_state, other)).ToArray();
     }
 
@@ -171,7 +217,7 @@ public sealed class MoveGroup
             where service is { Spec.Mode.IsGlobal: false }
             let number = int.Parse(slot[(slot.LastIndexOf('.') + 1)..], CultureInfo.InvariantCulture)
             let task = SimulatedTask(service, number)
-            where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
+            where VolumeMounts.WithPaths(_state, task).Any(mount => mount.Name == copy.Name)
             select task;
         return _users.UsersOf(copy).Concat(mayHaveItOpen).Concat(simulated);
     }

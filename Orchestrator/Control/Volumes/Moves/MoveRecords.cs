@@ -1,9 +1,13 @@
+using Orchestrator.Control.Volumes.Paths;
+
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Finds and creates the stored records of volume moves. A move locks the source node's copy of the volume and
 /// the target node's copy with a <see cref="VolumeLock"/>. Pure.</summary>
 public static class MoveRecords
 {
+    private const int MaxUnnamedBytes = 8 << 20;
+
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
 
     /// <summary>The volume's move in progress, or else its latest one.</summary>
@@ -18,6 +22,7 @@ public static class MoveRecords
         Source = group.Copies[0].NodeId,
         SourceName = group.Copies[0].Hostname,
         PhaseSince = now,
+        NamedPaths = group.NamedPaths,
     };
 
     public static ImmutableArray<Change> Begin(StateSnapshot state, MoveGroup group, Node target, VolumeMove move)
@@ -25,13 +30,25 @@ public static class MoveRecords
         move = move with { Target = target.Id, TargetName = target.Description.Hostname };
         var changeSet = new VolumeChangeSet(state, move.Meta.CreatedAt);
         VolumeLocks.Lock(changeSet, group.Copies, LockOf(move));
-        foreach (var name in move.Volumes)
-            VolumeCutover.Begin(changeSet, name, target, LockOf(move));
+        foreach (var copy in group.Copies)
+            VolumeCutover.Begin(
+                changeSet, copy.Name, target, LockOf(move), NestedPaths.MovesAsData(state, copy, move.NamedPaths));
         return [Change.Create(move), .. changeSet.Changes];
     }
 
     public static VolumeLock LockOf(VolumeMove move) =>
         new() { Table = Table.VolumeMoves, Operation = move.Id, Reason = $"being moved to node {move.TargetName}" };
+
+    /// <summary>What one end of the transfer reads or writes. A read-only project path follows its tasks only if it is
+    /// as small as an upload.</summary>
+    public static ImmutableArray<VolumeReference> ReferencesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
+    [
+        .. from copy in CopiesOn(state, move, node)
+           let reference = NestedPaths.ReferenceTo(state, copy)
+           select copy is { IsFolder: true, IsActive: true } && !NestedPaths.MovesAsData(state, copy, move.NamedPaths)
+               ? reference with { Place = reference.Place! with { MaxBytes = MaxUnnamedBytes } }
+               : reference,
+    ];
 
     /// <summary>The copies that the move has locked on the node, in the order of the move's volumes.</summary>
     public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>

@@ -8,16 +8,24 @@ public static class MoveRequests
 {
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     /// <param name="source">selects one node's copy of the volume; null if the volume has only one copy</param>
+    /// <param name="others">further names to move from the same node</param>
     public static ImmutableArray<Change> Start(
-        StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now)
+        StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now,
+        params IEnumerable<string> others)
     {
         var copy = SourceOf([.. state.CopiesOf(name)], name, source);
         if (copy.NodeId == target.Id)
-            throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
-        var group = new MoveGroup(state, [copy], now);
-        VolumeErrors.RequireUnlocked(group.Copies);
+            throw StorageException.Conflict($"{copy.Subject()} is already on node {copy.Hostname}");
+        var named = others.Except([name])
+            .Select(other => SourceOf([.. state.CopiesOf(other)], other, state.Node(copy.NodeId)))
+            .Prepend(copy).ToList();
+        var group = new MoveGroup(state, named, now)
+        {
+            NamedPaths = [.. named.Where(one => one.HostPath is not null).Select(one => one.Name)],
+        };
+        VolumeErrors.RequireUnlocked(state, group.Copies);
         if ((group.SourceProblem() ?? group.TargetProblem(target)) is { } reason)
-            throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}");
+            throw StorageException.Conflict($"cannot move {copy.Subject()}: {reason}");
         return MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
     }
 

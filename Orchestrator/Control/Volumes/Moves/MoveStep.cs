@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Volumes.Paths;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
@@ -108,7 +109,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     /// to commit, so an abandoned attempt cannot overwrite the data of a newer one.</summary>
     private MoveDecision BeginAttempt(TransferStatus status) => new([Update(WithPhase(VolumeMovePhase.Copying) with
     {
-        Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
+        Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes, Note = status.Note,
     })], TransferCommand.Start);
 
     /// <summary>After two passes, continues only while the changed data is large and shrinking.</summary>
@@ -173,9 +174,9 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     /// <summary>Validates again the volumes that move together, because services and nodes may have changed.</summary>
     private string? ValidationError()
     {
-        var group = new MoveGroup(state, SourceCopies, now);
-        return group.Copies.Skip(SourceCopies.Length).FirstOrDefault() is { } added
-            ? $"a task now also mounts volume {added.DisplayName}: start the move again"
+        var group = new MoveGroup(state, SourceCopies, now) { NamedPaths = move.NamedPaths };
+        return group.Copies.ExceptBy(move.Volumes, copy => copy.Name).FirstOrDefault() is { } added
+            ? $"a task now also mounts {added.Subject()}: start the move again"
             : group.SourceProblem() ?? group.TargetProblem(state.Node(move.Target!.Value)!);
     }
 
@@ -210,7 +211,9 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return FailIfStopTimedOut(MountingTasks());
         foreach (var (source, target) in SourceCopies.Zip(TargetCopies))
             VolumeCutover.Complete(_volumeChanges, target, [source]);
-        return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _volumeChanges.Changes]);
+        var notes = TargetCopies.Zip(SourceCopies, NestedPaths.NotesOn).SelectMany(texts => texts).Append(move.Note);
+        var starting = WithPhase(VolumeMovePhase.Starting) with { Note = string.Join("; ", notes.Except([""])) };
+        return new([Update(starting), .. _volumeChanges.Changes]);
     }
 
     private MoveDecision AwaitStart()
@@ -234,9 +237,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private static bool IsYetToStart(ServiceTask task) =>
         !task.IsOfJob() && task.Status.State != TaskState.Running && VolumeMounts.NeedsVolumes(task);
 
-    /// <summary>A bound copy is the volume's only active one. Any other copy serves only its listed replicas.</summary>
-    private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.Of(state, task).Any(mount =>
-        copies.Any(copy => copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
+    private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.WithPaths(state, task)
+        .Any(mount => copies.Any(copy => copy.Name == mount.Name && copy.Serves(state, task)));
 
     /// <summary>Resumes the tasks on the source, and retries. The next attempt reuses the transferred data.</summary>
     private MoveDecision Interrupt(string reason)

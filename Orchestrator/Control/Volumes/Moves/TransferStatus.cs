@@ -16,6 +16,9 @@ public sealed record TransferStatus
 
     public long TotalBytes { get; init; }
 
+    /// <inheritdoc cref="VolumeTransferFrame.Note"/>
+    public string Note { get; init; } = "";
+
     /// <summary>Bytes read in the latest pass.</summary>
     public long Bytes { get; init; }
 

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Control.Upgrades;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Control.Volumes.Paths;
 
@@ -10,9 +12,9 @@ public static class PathCopies
 {
     private static readonly ConditionalWeakTable<object, SourceIndex<Volume>> Indexes = [];
 
-    /// <summary>Of the namespaces that the view covers.</summary>
+    /// <summary>The active ones of the namespaces that the view covers.</summary>
     public static IEnumerable<Volume> All(StateSnapshot state) => state.AllowsNewFields()
-        ? state.Volumes.Values.Where(copy => copy.HostPath is not null)
+        ? state.Volumes.Values.Where(copy => copy is { HostPath: not null, IsActive: true })
         : StoredPins.CopiesIn(state).Where(copy => (state.Scope ?? copy.Namespace) == copy.Namespace);
 
     /// <summary>The copies of the path, and of those above and below it.</summary>
@@ -51,7 +53,34 @@ public static class PathCopies
         return copies;
     }
 
+    /// <summary>The services that the copy keeps on its node, because they mount its path.</summary>
+    public static IEnumerable<Service> ServicesOf(StateSnapshot state, Volume copy) => copy.ServiceNames()
+        .Select(state.AllNamespaces.In(copy.Namespace).ServiceNamed).OfType<Service>()
+        .Where(service => SlotsOf(state, service)
+            .Any(slot => Of(state, service.Spec, slot).Exists(own => own.Key == copy.Key)));
+
+    /// <summary>The copies whose files a replica can open. That includes those above and below its mounts' paths.
+    /// </summary>
+    /// <param name="node">null for any</param>
+    public static IEnumerable<VolumeMount> MountsOf(StateSnapshot state, ServiceSpec spec, int slot, NodeId? node) =>
+        state.Volumes.IsEmpty || !state.AllowsNewFields() ? [] :
+        from mount in HostMount.AllOf(spec, slot)
+        let copies = Around(state, spec.Namespace, mount.Path).Where(copy => (node ?? copy.NodeId) == copy.NodeId)
+            .DistinctBy(copy => copy.Name).ToList()
+        from copy in copies
+        // A path without a record, such as a system directory, is not concerned with the data below it.
+        where MountSources.IsWithin(mount.Path, copy.HostPath!.Source)
+            || ((copy.IsManagedPath || !mount.Mount.ReadOnly)
+                && copies.Exists(own => own.HostPath!.Source == mount.Path))
+        select new VolumeMount(copy.Name, mount.Mount) { IsIndirect = copy.HostPath!.Source != mount.Path };
+
     public static bool Binds(MountValues values) => values is { Backing: Backing.Host, Scope: not MountScope.Node };
+
+    /// <returns>why the node can neither read nor write the copy of a host path; null if it can</returns>
+    public static string? NodeProblem(Node? node) =>
+        node?.Description is { } host && UpgradeGate.IsOlder(host.DaemonVersion)
+            ? $"node {host.Hostname} runs swarmnet {host.DaemonVersion}, which cannot copy folders: upgrade the node"
+            : null;
 
     public static bool Lists(this Volume copy, string service) => copy.Slots.Contains(SlotOf(service));
 
@@ -75,6 +104,11 @@ public static class PathCopies
 
     internal static string SlotOf(string service) => $"{service}.1";
 
+    private static IEnumerable<int> SlotsOf(StateSnapshot state, Service service) =>
+        service.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot)
+            ? Enumerable.Range(1, Math.Max(1, int.CreateSaturating(state.ReplicasOf(service))))
+            : [1];
+
     internal static Volume New(string ns, HostPath path, NodeId node, string hostname, ObjectMeta meta)
     {
         var name = EngineNames.Of(ns, PathNames.OfHostPath(path.Source));
@@ -83,6 +117,7 @@ public static class PathCopies
             Id = $"{StableHash.Of($"{name}/{node.Value}/{meta.CreatedAt.UtcTicks}"):x16}", Meta = meta, Name = name,
             EngineName = name, NodeId = node, Hostname = hostname, HostPath = path,
             IsPerNode = true, // constraints may keep two users of a path apart
+            StoredDataId = node.Value, // until the files move, their node identifies them
         };
     }
 }

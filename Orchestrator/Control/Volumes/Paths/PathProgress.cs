@@ -25,9 +25,10 @@ internal static class PathProgress
         var paths = new PathChangeSet(state, now);
         foreach (var copy in PathCopies.All(state))
             if (former.Contains(copy.NodeId.Value) && copy.Hostname == node.Description.Hostname
-                && state.Node(copy.NodeId) is not { IsDown: false })
+                && copy is { IsFolder: true, Lock: null } && state.Node(copy.NodeId) is not { IsDown: false }
+                && NestedPaths.HolderOf(state, copy.Namespace, copy.HostPath!.Source, copy.NodeId) is null)
                 foreach (var service in copy.ServiceNames())
-                    paths.Rebind(copy, service, node, copy.IsCreated);
+                    paths.Rebind(copy, service, node, copy.IsCreated, hasSameFiles: true);
         return paths.Changes;
     }
 
@@ -46,7 +47,7 @@ internal static class PathProgress
             }
             else if (VolumeProgress.HasCreatedContainer(task))
                 paths.Bind(spec, copy.HostPath!, node, isUsed: true);
-            else if (copy is { IsCreated: false, HostPath.Name: "" } && PathCopies.TasksOf(state, copy)
+            else if (copy is { IsCreated: false, HostPath.Name: "", Lock: null } && PathCopies.TasksOf(state, copy)
                 .All(other => VolumeProgress.IsRejectedOrShutDown(batch.Find(one => one.Id == other.Id) ?? other)))
                 // No task has got a container, as when the path is missing, so the next one may try another node.
                 foreach (var service in copy.ServiceNames())

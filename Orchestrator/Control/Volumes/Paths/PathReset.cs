@@ -15,7 +15,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     /// <returns>the node's copies, each with a service that is now bound to it</returns>
     public List<(Volume Copy, string Service)> BindTo(Node node)
     {
-        var selected = BindingsOf(PathCopies.Around(state, ns, path));
+        var selected = BindingsOf(PathCopies.Around(state, ns, path).Where(IsIncluded));
         var unbound = Unbound().ToList();
         if (selected.Count == 0 && unbound.Count == 0)
             throw NotBound();
@@ -23,7 +23,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         if (selected.DistinctBy(one => one.Copy.NodeId).Count() > 1 && selected.Exists(one => IsLost(one.Copy)))
             selected = selected.FindAll(one => IsLost(one.Copy));
         // The other paths of the same services move too, and so do the services that share written files with them.
-        var all = BindingsOf(PathCopies.All(state));
+        var all = BindingsOf(PathCopies.All(state).Where(IsIncluded));
         var moving = Graph.Reachable(
             selected,
             one => all.Where(other => other.Copy.NodeId == one.Copy.NodeId
@@ -31,7 +31,10 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
             one => (one.Copy.Key, one.Service));
         foreach (var name in moving.Select(one => one.Service).Union(unbound.Select(one => one.Spec.Name)))
             if (state.ServiceNamed(name) is { } service)
-                RequireStopped(service, node);
+                RequireStopped(service, moving.Exists(one => one.Copy.IsManagedPath) ? null : node.Id);
+        VolumeErrors.RequireUnlocked(state, moving.Select(one => one.Copy));
+        foreach (var (copy, service) in moving.Where(one => one.Copy.IsManagedPath))
+            _paths.Unbind(copy, service);
         return
         [
             .. moving.Select(one => (_paths.Rebind(one.Copy, one.Service, node, isUsed: true), one.Service)),
@@ -44,7 +47,8 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     /// <summary>Forgets a path of removed services, and where they ran. A deployment binds it again.</summary>
     public IEnumerable<Change> Unbind()
     {
-        var bindings = BindingsOf(PathCopies.Around(state, ns, path));
+        var bindings = BindingsOf(PathCopies.Around(state, ns, path).Where(IsIncluded));
+        VolumeErrors.RequireUnlocked(state, bindings.Select(one => one.Copy));
         if (bindings.Count == 0)
             throw NotBound();
         foreach (var (copy, service) in bindings)
@@ -59,14 +63,24 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         return Changes.UnionBy(placements.Select(Change.Delete), change => (change.Table, change.Key));
     }
 
+    /// <summary>Data that no copied project folder has is given up only by its own path: that of a managed copy, and
+    /// that of a lost node if a backup can bring it back.</summary>
+    private bool IsIncluded(Volume copy) =>
+        NestedPaths.HolderOf(state, ns, copy.HostPath!.Source, copy.NodeId) is { } holder
+            ? holder.HostPath!.Source == path
+            : copy.HostPath.Source == path || state.Node(copy.NodeId) is { IsDown: false }
+                || !KeptVolumes.HasOwnPolicy(state, copy.Name);
+
     private static List<(Volume Copy, string Service)> BindingsOf(IEnumerable<Volume> copies) =>
         [.. copies.Distinct().SelectMany(PathCopies.ServiceNames, (copy, service) => (copy, service))];
 
     private static bool ShareData(HostPath one, HostPath other) =>
         (one.IsWritable || other.IsWritable) && MountSources.Overlap(one.Source, other.Source);
 
-    private StorageException NotBound() =>
-        StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
+    private StorageException NotBound() => PathCopies.Around(state, ns, path).FirstOrDefault() is { } other
+        ? StorageException.Conflict($"path {other.HostPath!.Source} has data that a folder on another node would lack: "
+            + $"move or restore it, or reset {(NestedPaths.HolderOf(state, ns, path, null) ?? other).HostPath!.Source}")
+        : StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
 
     /// <summary>Omits the services that state that each node has the path, and those that need several nodes.</summary>
     private IEnumerable<(ServiceSpec Spec, HostPath Path)> Unbound() =>
@@ -80,10 +94,11 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         select (service.Spec, mount.ToHostPath() with { Source = mount.Source });
 
     /// <summary>Throws if a task runs on another node, where it could write after the user copied the data.</summary>
-    private void RequireStopped(Service service, Node target)
+    /// <param name="target">null if the tasks get other files on every node</param>
+    private void RequireStopped(Service service, NodeId? target)
     {
         foreach (var task in state.TasksOf(service.Id).Values)
-            if (task.Status.State.HoldsResources() && task.NodeId != target.Id
+            if (task.Status.State.HoldsResources() && task.NodeId != target
                 && state.Node(task.NodeId) is { IsDown: false } node)
                 throw StorageException.InUse(
                     $"task {state.NameOf(task)} still runs on node {node.Description.Hostname}. Stop it before you "

@@ -105,6 +105,9 @@ public enum ResticOperation
 
     /// <summary>Makes <see cref="ResticAccess.NewPassword"/> open the repository too.</summary>
     AddKey = 12,
+
+    /// <summary>Gives a host path the files that were restored beside it, and keeps the earlier ones.</summary>
+    SwitchFolder = 13,
 }
 
 [MessagePackObject]

@@ -123,6 +123,9 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// <summary>A restore has failed because it could not list the snapshots, as opposed to being rejected.</summary>
     [Key(45)] public bool IsRepositoryUnreadable { get; init; }
 
+    /// <summary>The restore, or another one of its group, replaces a host path on its own node.</summary>
+    [Key(46)] public bool SwitchesFolder { get; init; }
+
     /// <summary>The stored name of the namespace whose snapshots the run reads, and whose secrets open them.</summary>
     public string SourceNamespace => ForeignNamespace.Length > 0 ? Namespaces.ToStored(ForeignNamespace) : Namespace;
 
@@ -205,4 +208,7 @@ public enum BackupPhase
 
     /// <summary>Before <see cref="Importing"/>: a task starts on the new Docker volume, without traffic.</summary>
     Starting = 10,
+
+    /// <summary>After <see cref="Stopping"/>: the restored files take the place of a host path's.</summary>
+    Switching = 11,
 }

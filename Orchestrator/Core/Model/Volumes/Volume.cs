@@ -71,9 +71,16 @@ public sealed record Volume : StoreObject, INamespaced
     /// older than the copy, so it does not show that the copy is missing.</summary>
     [Key(20)] public bool IsUnlisted { get; init; }
 
-    /// <summary>Null for a Docker volume. The copy of a host path is the node's own file or folder, and its
-    /// <see cref="Slots"/> have one entry for each service that is bound to it.</summary>
+    /// <summary>Null for a named volume. The <see cref="Slots"/> of a host path's copy have one entry for each service
+    /// that is bound to it.</summary>
     [Key(21)] public HostPath? HostPath { get; init; }
+
+    /// <summary>A move or a restore has put this copy of a host path into a Docker volume.</summary>
+    [Key(22)] public bool IsManagedPath { get; init; }
+
+    /// <summary>A file or folder without a Docker volume of its own. It is at its path on the node, or inside the
+    /// managed copy of a path above it. Only an incomplete one is ever deleted.</summary>
+    public bool IsFolder => HostPath is not null && !IsManagedPath;
 
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a

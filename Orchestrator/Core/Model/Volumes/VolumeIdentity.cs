@@ -41,6 +41,9 @@ public sealed record VolumeIdentity
     /// <summary>The replica of an image's volume. Not signed, but it must match the signed name.</summary>
     [Key(11)] public ImageVolumeOwner? Owner { get; init; }
 
+    /// <summary>For the managed copy of a host path. Not signed, but it must match the signed name.</summary>
+    [Key(12)] public HostPath? HostPath { get; init; }
+
     /// <summary>A node has issued it for an image's volume that no manager knew. Such a copy is always stale.</summary>
     public bool IsUnrecorded => Signature.Length == 0 && Owner is not null;
 
@@ -54,7 +57,7 @@ public sealed record VolumeIdentity
     {
         Id = copy.Id, Name = copy.Name, StoredDataId = copy.StoredDataId, Generation = copy.Generation,
         IsStale = copy.IsStale, IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)],
-        IsIncomplete = copy.IsIncomplete, Owner = copy.Owner,
+        IsIncomplete = copy.IsIncomplete, Owner = copy.Owner, HostPath = copy.HostPath,
     };
 
     /// <summary>Managers that were restored from a backup must not overwrite a later generation.</summary>

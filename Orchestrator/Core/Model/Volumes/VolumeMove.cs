@@ -48,6 +48,12 @@ public sealed record VolumeMove : StoreObject, INamespaced, IVolumeOperation
     /// <summary>The move failed because of its target node, so a drain tries another node.</summary>
     [Key(18)] public bool IsTargetFault { get; init; }
 
+    /// <summary>The host paths that a user has named, in the form of <see cref="Volume.Name"/>.</summary>
+    [Key(19)] public ImmutableArray<string> NamedPaths { get; init; } = [];
+
+    /// <summary>What the move leaves on its nodes: folders, and the file systems that are mounted below them.</summary>
+    [Key(20)] public string Note { get; init; } = "";
+
     public override string Key => Id;
 
     public string Namespace => Volumes.IsEmpty ? "" : EngineNames.NamespaceOf(Volumes[0]);

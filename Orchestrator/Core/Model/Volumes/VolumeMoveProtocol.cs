@@ -79,4 +79,7 @@ public sealed record VolumeTransferFrame
     [Key(3)] public long Files { get; init; }
 
     [Key(4)] public string Error { get; init; } = "";
+
+    /// <summary>With the size of the volumes: the mounts that the copies leave out.</summary>
+    [Key(5)] public string? Note { get; init; }
 }

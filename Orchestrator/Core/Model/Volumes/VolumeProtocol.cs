@@ -17,6 +17,9 @@ public sealed record VolumeReference
     /// <summary>Orders a volume's copies: roughly when this copy last became current or stale, in Unix ms.</summary>
     [Key(3)] public long Generation { get; init; }
 
+    /// <summary>For the files of a host path; <see cref="Name"/> is then that path. Otherwise null.</summary>
+    [Key(4)] public PathPlace? Place { get; init; }
+
     public static VolumeReference To(Volume volume) => new()
     {
         Name = volume.DisplayName, EngineName = volume.EngineName, Id = volume.IsLabelled ? volume.Id : "",

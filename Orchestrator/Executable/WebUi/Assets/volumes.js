@@ -14,8 +14,8 @@ import { ago, byName, bytes, capital, count, fullMoment, lasting } from './words
  * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State' | 'EngineName' | 'CreatedAt', string>
  *     & {UsedBy?: string[], Operation?: string, Warning?: string, Advice?: string}} Copy
  * @typedef {{To: string, Phase: string, Message?: string, Bytes?: number, TotalBytes?: number}} Move
- * @typedef {{Name: string, Copies: Copy[], Backup?: Backup, Move?: Move}} Volume
- * @typedef {{name: string, copy: Copy, backup?: Backup, move?: Move, isCurrent: boolean}} Row
+ * @typedef {{Name: string, Path?: string, Copies: Copy[], Backup?: Backup, Move?: Move}} Volume
+ * @typedef {{name: string, path?: string, copy: Copy, backup?: Backup, move?: Move, isCurrent: boolean}} Row
  */
 
 /** Milliseconds. The watch stream does not report volumes. */
@@ -26,7 +26,7 @@ const Kinds = { 'in use': 'good', missing: 'bad', incomplete: 'busy', removing: 
 
 /** @type {{title: string, isLong?: boolean, cell: (row: Row) => unknown}[]} */
 const Columns = [
-    { title: 'Name', cell: row => link(['volumes', row.name], { class: 'name' }, row.name) },
+    { title: 'Name', cell: row => [link(['volumes', row.name], { class: 'name' }, row.name), note(row.path)] },
     {
         title: 'Node',
         cell: ({ copy }) => [
@@ -40,7 +40,8 @@ const Columns = [
         cell: ({ copy, move, isCurrent }) => [
             badge(copy.State, Kinds[copy.State]),
             copy.Operation && [' ', badge(copy.Operation, 'busy')],
-            copy.State === 'stale' && note(`Docker volume ${copy.EngineName}, created ${fullMoment(copy.CreatedAt)}`),
+            copy.State === 'stale' && copy.EngineName
+                && note(`Docker volume ${copy.EngineName}, created ${fullMoment(copy.CreatedAt)}`),
             note(copy.Warning),
             note(copy.Advice),
             isCurrent && move && note(moveText(move)),
@@ -98,8 +99,8 @@ export const nextBackup = ({ NextBackup: next }) =>
  * @param {string} empty what to say without volumes
  */
 export function copyTable(volumes, growth, empty) {
-    const rows = volumes.flatMap(({ Name, Copies, Backup, Move }) =>
-        Copies.map((copy, i) => ({ name: Name, copy, backup: Backup, move: Move, isCurrent: i === 0 })),
+    const rows = volumes.flatMap(({ Name, Path, Copies, Backup, Move }) =>
+        Copies.map((copy, i) => ({ name: Name, path: Path, copy, backup: Backup, move: Move, isCurrent: i === 0 })),
     );
     const key = (/** @type {Row} */ row) => `${row.copy.NodeID} ${row.copy.ID}`;
     return table('Volumes', Columns, rows, key, growth, empty);

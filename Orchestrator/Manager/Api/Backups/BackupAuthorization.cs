@@ -22,6 +22,13 @@ internal static class BackupAuthorization
         return repository;
     }
 
+    /// <summary>The daemon reads and writes a host path as root.</summary>
+    public static void Files(ManagerContext manager, string volume)
+    {
+        if (PathNames.IsHostPath(volume))
+            manager.Require(new(Verb.Use, HostPermissions.Mount), $"{volume} has the files of a host path");
+    }
+
     /// <summary>Authorizes a dump or restore command like an exec in the tasks that mount the matching volumes. It runs
     /// later, so the access authorized now is stored with it. It never runs in a task that has gained more.</summary>
     /// <returns>that access in its stored form: one list of host permission kinds and service account IDs</returns>
@@ -30,7 +37,7 @@ internal static class BackupAuthorization
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
         if (ServicePrivileges.IsExempt(manager.Caller)) // the administrator may exec into every task, now and later
             return [BackupSettings.AnyAccess];
-        var tasks = state.ManagedVolumes.Where(volume => SlotTemplates.Matches(pattern, volume.DisplayName))
+        var tasks = state.Volumes.Values.Where(volume => SlotTemplates.Matches(pattern, volume.DisplayName))
             .SelectMany(volume => VolumeLocks.UsersOf(state, volume)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireTaskAccess(manager, state, task);

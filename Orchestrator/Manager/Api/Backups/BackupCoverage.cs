@@ -15,14 +15,14 @@ internal static class BackupCoverage
     {
         var catalog = new BackupCatalog(state);
         List<Volume> withoutPolicy = [], neverBackedUp = [], onSameHost = [];
-        var volumes = state.ManagedVolumes.Where(volume => volume is { IsActive: true, IsCreated: true });
+        var volumes = state.Volumes.Values.Where(volume => volume is { IsActive: true, IsCreated: true });
         foreach (var volume in volumes.DistinctBy(volume => volume.Name))
         {
             var last = catalog.BackupsOf(volume.Namespace, catalog.BackupNameOf(volume.Namespace, volume.DisplayName))
                 .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
             if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is null)
             {
-                if (!KeptVolumes.IsCache(state, volume))
+                if (volume.HostPath is null && !KeptVolumes.IsCache(state, volume))
                     withoutPolicy.Add(volume);
             }
             else if (last is null)
@@ -33,13 +33,16 @@ internal static class BackupCoverage
         const string DataLoss = "the data is lost with its node or disk";
         const string S3Flags = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
             + "--secret-key-secret NAME";
-        var paths = state.Services.Values.SelectMany(service => PathCopies.Of(state, service.Spec))
-            .Select(copy => copy.HostPath!).Where(path => path.IsWritable).Select(path => path.Source).Distinct()
-            .Take(MaxNames).ToList();
-        if (paths.Count > 0)
+        var paths = PathCopies.All(state).Where(copy => copy.IsManagedPath && copy.HostPath!.IsWritable)
+            .Concat(state.Services.Values.SelectMany(service => PathCopies.Of(state, service.Spec)))
+            .Where(copy => catalog.PolicyOf(copy.Namespace, copy.DisplayName) is null && !catalog.IsSavedAsPart(copy))
+            .DistinctBy(copy => copy.Name).OrderBy(copy => !copy.HostPath!.IsWritable).ToList();
+        if (paths is [var first, ..])
             yield return new(Severity.Warn, BackupProblems.Check,
-                $"backups do not cover the bind mounts {string.Join(", ", paths)}", DataLoss,
-                "keep the data in a named volume with a backup policy, or back these paths up in another way");
+                "backups do not cover the bind mounts "
+                + ShortList.Of(paths.ConvertAll(copy => copy.HostPath!.Source), MaxNames),
+                "the files are lost with their node or disk, and their services then wait",
+                $"swarmnet volume backup {S3Flags} --schedule @daily {first.PathArguments()}");
         if (withoutPolicy.Count > 0)
             yield return Warn(catalog, withoutPolicy, "no backup", DataLoss, $"{S3Flags} --schedule @daily ");
         if (neverBackedUp.Count > 0)
@@ -54,7 +57,8 @@ internal static class BackupCoverage
     {
         var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, ns));
         foreach (var volume in volumes.Take(MaxNames))
-            foreach (var other in siblings.Of(volume).Where(other => catalog.PolicyOf(ns, other) is null))
+            foreach (var other in siblings.Of(volume).Where(other => catalog.PolicyOf(ns, other) is null
+                && !BackupCatalog.ActiveCopies(state, ns, other).Any(catalog.IsSavedAsPart)))
                 yield return $"the tasks of volume {volume} also write to volume {other}, which has no backup policy. "
                     + $"To save it too: swarmnet volume backup --like {volume} {BackupCatalog.Arguments(ns, other)}";
     }

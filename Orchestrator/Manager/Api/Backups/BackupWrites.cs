@@ -51,6 +51,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <returns>one run per volume; a manual run that has not reached its Saving phase is reused</returns>
     public BackupRun[] Start(bool acceptsData)
     {
+        BackupAuthorization.Files(manager, name);
         var policy = Policy;
         var volumes = _subject.Catalog.VolumesOf(policy)
             .Where(volume => name == policy.Volume || volume == _subject.RunVolume).ToArray();
@@ -80,6 +81,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         if (!_subject.IsCluster)
             BackupRequests.VolumeName(_ns, name);
+        BackupAuthorization.Files(manager, name);
         var old = StoredPolicy;
         dto = RequestedPreset.Resolve(dto, old?.Settings);
         var completed = WithStoredCommandDefaults(dto);

@@ -22,6 +22,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
         RequireAccessToTasksOf(manager, target);
         var source = ReadSource();
+        BackupAuthorization.Files(source.Manager, source.Volume);
         var planner = new RestorePlanner(state, _ns, target, new RestoreOptions(
             HasSource: dto.From is not null, HasRepository: dto.Repository is not null,
             HasCommand: dto.Command is [_, ..], dto.Node, text => Lookups.Node(state, text)));
@@ -111,6 +112,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     /// <summary>The caller needs access to the volume's tasks, because they may execute the restored files.</summary>
     private void RequireAccessToTasksOf(ManagerContext inNamespace, string volume)
     {
+        BackupAuthorization.Files(inNamespace, volume);
         var view = state.In(inNamespace.Namespace);
         var users = inNamespace.Namespace == _ns ? _users : new VolumeUsers(view);
         foreach (var task in BackupCatalog.ActiveCopies(view, inNamespace.Namespace, volume).SelectMany(users.UsersOf))

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;
@@ -48,8 +49,24 @@ internal sealed class NetworkCreation(HttpContext http, ApiContext context)
             await RespondAsync(await localNetworks.CreateAsync(network, http.RequestAborted));
         }
         else // also rejects a local network on a host without Docker
-            await RespondAsync(
-                await CreateInClusterAsync(context, context.RequireManager(http), network, http.RequestAborted));
+        {
+            var manager = context.RequireManager(http);
+            if (network is { Attachable: true, Driver: NetworkSpec.Overlay } && !isLocal)
+                await RequireNameFreeAsync(manager, name);
+            await RespondAsync(await CreateInClusterAsync(context, manager, network, http.RequestAborted));
+        }
+    }
+
+    /// <summary>Containers find a network by its name in their engine, so they would join the engine's own.</summary>
+    private async Task RequireNameFreeAsync(ManagerContext manager, string name)
+    {
+        var (engineName, ct) = (EngineNames.Of(manager.Namespace, name), http.RequestAborted);
+        var lists = await context.Engines.OfCluster(manager)
+            .CallAllAsync(engine => engine.ListNetworksAsync(ct), EngineView.ListTimeout, ct);
+        foreach (var (engine, networks) in lists.Found)
+            if (networks.Any(network => network.Name == engineName && network.ClusterId.Length == 0))
+                throw ApiException.Conflict($"the engine of node {engine.Name} has a network {engineName} of its own: "
+                    + $"choose another name, or first run docker network rm {engineName} there");
     }
 
     /// <summary>The default driver is bridge on one engine, and an attachable overlay on a cluster.</summary>

@@ -15,7 +15,7 @@ internal static class NodeRemoval
         var view = new VolumeView(state);
         // Skips missing volumes only if the node is connected. Otherwise its last report may predate their creation.
         var copies = state.VolumesOn(node.Id)
-            .Where(copy => copy.IsActive && !(node.IsReady && view.IsMissing(copy))
+            .Where(copy => copy is { IsActive: true, IsFolder: false } && !(node.IsReady && view.IsMissing(copy))
                 && caller.Has(new Permission(Verb.Read, "volume"), Namespaces.FromStored(copy.Namespace)))
             .ToList();
         var warnings = copies.ConvertAll(copy => WarningOf(copy, view.Describe(copy), caller));

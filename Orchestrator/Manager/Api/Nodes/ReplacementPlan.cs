@@ -23,7 +23,14 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         _warnings.AddRange(_lost.Warnings());
         foreach (var group in _lost.RestoreGroups(manager.Time.GetUtcNow()))
-            _planned.AddRange(await PlanAsync(group, ct));
+        {
+            var restored = group.FindAll(copy => !_lost.MustBeCopied(copy));
+            var rows = restored.Count > 0 ? await PlanAsync(restored, ct) : [];
+            var target = rows.FirstOrDefault()?.Target;
+            _planned.AddRange(rows);
+            _planned.AddRange(group.Except(restored)
+                .Select(copy => RowOf(copy, group) with { Reason = _lost.CopyAdvice(copy, target) }));
+        }
         var node = state.Node(dead.Id);
         var running = state.TasksOn(dead.Id).Values.FirstOrDefault(task => NodeEviction.MayStillRun(state, task));
         if (DeadNode.AwaitsFence(state, dead.Id))

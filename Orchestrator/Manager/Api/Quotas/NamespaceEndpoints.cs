@@ -83,11 +83,11 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             throw ApiException.Bad("the namespace default cannot be removed");
         await context.RequireManager(http).CommitAndRespondAsync(http, state =>
         {
-            // Users cannot list the records of host paths, so those must not block the removal.
+            // The record of a folder has no data of its own, so it does not block the removal.
             Change[] history =
             [
                 .. StackRetention.DeleteAll(state.In(name)),
-                .. state.In(name).Volumes.Values.Where(copy => copy.HostPath is not null).Select(Change.Delete),
+                .. state.In(name).Volumes.Values.Where(copy => copy.IsFolder).Select(Change.Delete),
             ];
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
             var referenceIndexPrefix = IndexKey.OnNamespace(name);

@@ -3,6 +3,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.StoredData;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services.Specs;
 
@@ -45,6 +46,9 @@ internal static class ServiceAllocation
             if (!ContainerValidator.HasTemplate(mount.Source)
                 && EngineNames.ProblemOf(service.Namespace, mount.Source) is { } problem)
                 throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
+            else if (PathNames.IsHostPath(mount.Source))
+                throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: the name {mount.Source} is "
+                    + "reserved for a host path: mount that path instead");
     }
 
     /// <summary>A conflict names the owner of the route (409) or port (400). Every other failure is a 400.</summary>

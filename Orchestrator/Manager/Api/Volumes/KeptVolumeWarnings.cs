@@ -34,7 +34,11 @@ internal static class KeptVolumeWarnings
         foreach (var copy in unmounted.DistinctBy(copy => (copy.Owner!.Container, copy.Owner.Path)))
             if (!VolumeMounts.Of(spec, old!.Id, copy.Owner!.Slot).Any(mount => mount.Name == copy.Name))
                 yield return $"{spec.Name} no longer mounts the data that it wrote to {copy.Owner.Path}. It is kept in "
-                    + $"volume {copy.DisplayName}: to use it, mount that volume";
+                    + $"volume {copy.DisplayName}: to use it, mount that volume"
+                    + (TemplateIdentity.Matches(old.Spec)(spec)
+                        ? ". Its running tasks keep that data until swarmnet service update --force "
+                            + spec.Name + Namespaces.Flag(spec.Namespace)
+                        : "");
     }
 
     /// <summary>Before values were stored, a writable mount inside an image's volume made that volume disposable.

@@ -38,7 +38,7 @@ internal static class VolumeDiagnosis
                 $"task {dto.UsedBy[0]} does not start without it", dto.Advice!);
         var isBeingMovedOff = node is { IsDown: false }
             && (Draining.MoveRequestOf(node) is not null || KeptVolumes.MustMove(state, volume));
-        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty && !isBeingMovedOff) // it has a replica's data
+        if (VolumeFailover.IsLost(node) && volume is { Slots.IsEmpty: false, HostPath: null } && !isBeingMovedOff)
             return new(Severity.Warn, Check, $"volume {name} is on node {dto.Node}, which is {dto.NodeState}",
                 $"task {dto.UsedBy[0]} is waiting for that node", dto.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");

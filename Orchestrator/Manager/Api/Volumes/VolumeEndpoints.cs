@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Backups;
@@ -33,13 +34,23 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private async Task MoveAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        var others = http.Request.Query["with"].OfType<string>().Select(name => EngineNameOf(name, manager)).ToList();
+        foreach (var name in others.Append(EngineNameOf(http, manager)))
+            BackupAuthorization.Files(manager, EngineNames.DisplayName(name));
         var warnings = await MoveChecks.CheckAsync(manager, MoveIn(Start(manager.State)), http.RequestAborted);
         await WriteMoveAsync(http, manager, Start, warnings);
 
-        ImmutableArray<Change> Start(StateSnapshot state) => MoveRequests.Start(
-            state, EngineNameOf(http, manager), NodeOf(http, state, "from"),
-            NodeOf(http, state) ?? throw ApiException.Bad("node is missing: give the name or id of the target node"),
-            manager.Ids.Next(), manager.Time.GetUtcNow());
+        ImmutableArray<Change> Start(StateSnapshot state)
+        {
+            var target = NodeOf(http, state)
+                ?? throw ApiException.Bad("node is missing: give the name or id of the target node");
+            var changes = MoveRequests.Start(
+                state, EngineNameOf(http, manager), NodeOf(http, state, "from"), target, manager.Ids.Next(),
+                manager.Time.GetUtcNow(), others);
+            foreach (var name in MoveIn(changes).Volumes)
+                BackupAuthorization.Files(manager, EngineNames.DisplayName(name));
+            return changes;
+        }
     }
 
     private Task CancelMoveAsync(HttpContext http)
@@ -98,7 +109,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.ManagedVolumes;
+        var volumes = (NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values).Where(copy =>
+            copy is not { IsActive: true, HostPath.IsWritable: false } || NestedPaths.MustMove(state, copy));
         IReadOnlyList<ClusterVolumeDto> list = [.. WithBackupStatus(state, new VolumeView(state).Describe(volumes))];
         return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
     }
@@ -132,9 +144,12 @@ internal sealed class VolumeEndpoints(ApiContext context)
             StatusCodes.Status204NoContent);
     }
 
-    private static string EngineNameOf(HttpContext http, ManagerContext manager)
+    private static string EngineNameOf(HttpContext http, ManagerContext manager) =>
+        EngineNameOf(http.RouteText("name"), manager);
+
+    private static string EngineNameOf(string text, ManagerContext manager)
     {
-        var name = SlotTemplates.Normalize(http.RouteText("name"));
+        var name = SlotTemplates.Normalize(text);
         var problem = BackupPolicy.IsTemplate(name)
             ? VolumeErrors.TemplateProblem(manager.State, manager.Namespace, name)
             : EngineNames.ProblemOf(manager.Namespace, name);

@@ -13,6 +13,7 @@ internal static class VolumeMoveMapper
         To = move.TargetName,
         Phase = Wire.Name(move.Phase),
         Message = Wire.OrNull(move.Message),
+        Note = Wire.OrNull(move.Note),
         Pass = move.Pass,
         Bytes = move.Bytes,
         TotalBytes = move.TotalBytes,

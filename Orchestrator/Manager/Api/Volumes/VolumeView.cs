@@ -1,6 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
@@ -22,7 +23,9 @@ internal sealed class VolumeView(StateSnapshot state)
         volumes.GroupBy(volume => volume.Name).Select(copies => new ClusterVolumeDto
         {
             Name = EngineNames.DisplayName(copies.Key),
-            Node = copies.FirstOrDefault(copy => copy.IsBound)?.Hostname ?? "",
+            Path = copies.First().HostPath?.Source,
+            Node = copies.FirstOrDefault(copy => copy.IsBound || copy is { IsActive: true, HostPath: not null })
+                ?.Hostname ?? "",
             Copies =
             [
                 .. copies.OrderBy(copy => !copy.IsActive).ThenBy(copy => copy.Hostname, StringComparer.Ordinal)
@@ -42,7 +45,10 @@ internal sealed class VolumeView(StateSnapshot state)
             { IsReady: true, Spec.Availability: Availability.Drain } => "drained",
             var node => node.Status.State.Name(),
         },
-        EngineName = volume.EngineName,
+        EngineName = volume is { IsFolder: true, IsIncomplete: false }
+            ? NestedPaths.HolderOf(state, volume.Namespace, volume.HostPath!.Source, volume.NodeId)?.EngineName ?? ""
+            : volume.EngineName,
+        IsFolder = volume.IsFolder ? true : null,
         State = volume switch
         {
             { RemovalId.Length: > 0 } => VolumeCopyDto.Removing,
@@ -75,8 +81,9 @@ internal sealed class VolumeView(StateSnapshot state)
     private string? AdviceForInactive(Volume volume) =>
         volume is { IsStale: true, IsIncomplete: false, RemovalId: "", Lock: null }
         && state.Node(volume.NodeId) is not null
-            ? $"to return to this data, scale the service to 0, and run {volume.ResetCommand()}; to delete all stale "
-                + $"copies, run swarmnet volume rm --stale {EngineNames.Arguments(volume.Name)}"
+            ? $"to return to this data, scale the service to 0, and run {volume.ResetCommand()}" + (volume.IsFolder
+                ? ""
+                : $"; to delete all stale copies, run swarmnet volume rm --stale {EngineNames.Arguments(volume.Name)}")
             : null;
 
     private string? AdviceFor(Volume volume)

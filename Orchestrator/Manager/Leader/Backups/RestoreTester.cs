@@ -59,7 +59,7 @@ internal sealed class RestoreTester(BackupContext context, StateSnapshot state, 
 
     private Assignment AssignmentFor(Node node)
     {
-        var dataPaths = VolumeMounts.Of(state, dump.Source)
+        var dataPaths = VolumeMounts.WithPaths(state, dump.Source).Where(use => !use.IsIndirect)
             .Where(use => SlotTemplates.Matches(dump.Backup.Volume, EngineNames.DisplayName(use.Name)))
             .Select(use => use.Mount.Target).ToList();
         var source = AssignmentBuilder.Of(dump.Source, TaskState.Running, state);

@@ -1,8 +1,10 @@
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Leader.Volumes;
 
-/// <summary>Compares the bind sources of a move's tasks on both nodes, because a move does not copy them.</summary>
+/// <summary>Compares those bind sources of a move's tasks on both nodes that the move does not copy.</summary>
 internal sealed class MovedBindMounts(INodeStreams streams, TimeProvider clock)
 {
     private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
@@ -12,8 +14,11 @@ internal sealed class MovedBindMounts(INodeStreams streams, TimeProvider clock)
     {
         using var deadline = new Deadline(TotalTimeout, clock, ct);
         var copies = state.VolumesOn(move.Source).Where(copy => copy.IsActive && move.Volumes.Contains(copy.Name));
-        var binds = new MoveGroup(state, copies, clock.GetUtcNow()).Services
-            .SelectMany(service => service.Spec.Template.AllMounts()).Where(mount => mount.Type == MountType.Bind);
+        var group = new MoveGroup(state, copies, clock.GetUtcNow());
+        var binds = group.Services.SelectMany(service => HostMount.AllOf(service.Spec))
+            .Where(host => !group.All.Any(copy => copy.HostPath is not null
+                && MountSources.IsWithin(host.Path, copy.HostPath.Source)))
+            .Select(host => host.Mount).Where(mount => mount.Type == MountType.Bind);
         List<BindProblem> problems = [];
         foreach (var mounts in binds.GroupBy(mount => mount.Source))
         {

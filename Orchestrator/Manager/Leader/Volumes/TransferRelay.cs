@@ -71,7 +71,8 @@ internal sealed class TransferRelay : IAsyncDisposable
     private async Task RunStepsAsync(Peer sender, Peer receiver)
     {
         var sizeFrame = await RelayStepAsync(sender, receiver); // the first step only measures the volumes
-        UpdateStatus(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
+        var note = SanitizedText.ReplaceControls(sizeFrame.Note ?? "", ' ', maxLength: 1000);
+        UpdateStatus(status => status with { TotalBytes = status.Bytes, Bytes = 0, Note = note });
         while (!_lifetime.IsCancellationRequested)
         {
             UpdateStatus(status => status with { IsBusy = false });

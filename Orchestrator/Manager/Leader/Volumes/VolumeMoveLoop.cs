@@ -125,13 +125,13 @@ internal sealed class VolumeMoveLoop(
         var sources = MoveRecords.CopiesOn(state, move, move.Source);
         var sendRequest = new VolumeTransferStreamRequest
         {
-            Move = move.Id, Volumes = [.. sources.Select(VolumeReference.To)],
+            Move = move.Id, Volumes = MoveRecords.ReferencesOn(state, move, move.Source),
         };
         var services = new MoveGroup(state, sources, clock.GetUtcNow()).Services;
         var receiveRequest = sendRequest with
         {
             IsReceiver = true,
-            Volumes = [.. MoveRecords.CopiesOn(state, move, move.Target).Select(VolumeReference.To)],
+            Volumes = MoveRecords.ReferencesOn(state, move, move.Target),
             Images = [.. services.SelectMany(service => ImagesToPrefetch(state, service)).Distinct()],
         };
         var target = new TransferEnd(move.Target!.Value, move.TargetName, receiveRequest)

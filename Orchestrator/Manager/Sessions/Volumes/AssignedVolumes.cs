@@ -33,6 +33,7 @@ internal static class AssignedVolumes
         if (readOnly.Length > 0)
             assignment = MapMounts(
                 assignment, mount => readOnly.Contains(mount.Source) ? mount with { ReadOnly = true } : mount);
+        assignment = ManagedPathMounts.Apply(assignment, task, state);
         // A database that is loading a dump from a backup must get no traffic, so its host ports are not published.
         return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
@@ -40,7 +41,11 @@ internal static class AssignedVolumes
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>
     [
         .. state.VolumesOn(node).Where(volume => volume is { RemovalId.Length: > 0, IsTombstone: false })
-            .Select(volume => new VolumeRemoval { Id = volume.RemovalId, Volume = VolumeReference.To(volume) }),
+            .Select(volume => new VolumeRemoval
+            {
+                Id = volume.RemovalId,
+                Volume = volume.IsFolder ? NestedPaths.ReferenceTo(state, volume) : VolumeReference.To(volume),
+            }),
     ];
 
     private static Volume? CopyToMount(string name, ServiceTask task, StateSnapshot state)
@@ -73,7 +78,7 @@ internal static class AssignedVolumes
 
     /// <summary>The copy's Docker name may differ from the volume's name. The managers rewrite the mount, so that
     /// the agent mounts the right Docker volume.</summary>
-    private static Mount MountOfCopy(Mount mount, Volume copy)
+    public static Mount MountOfCopy(Mount mount, Volume copy)
     {
         var options = mount.Volume ?? new VolumeOptions();
         return mount with

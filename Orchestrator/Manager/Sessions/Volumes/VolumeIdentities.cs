@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
@@ -17,7 +18,7 @@ internal static class VolumeIdentities
         return
         [
             .. from copy in state.VolumesOn(node)
-               where copy.RemovalId.Length == 0 // not being deleted
+               where copy is { RemovalId: "", IsFolder: false }
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.MayOverwrite(onNode[copy.EngineName].FirstOrDefault()) // by Docker volume name
                where copy.Lock is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
@@ -45,6 +46,9 @@ internal static class VolumeIdentities
             return null;
         if (identity.Owner is { } owner && !ImageVolumes.IsOwnerOf(identity.Name, owner))
             identity = identity with { Owner = null };
+        if (identity.HostPath is { } path
+            && PathNames.OfHostPath(path.Source) != EngineNames.DisplayName(identity.Name))
+            return null;
         var copyInState = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
         // Without a signature, a node can only add a stale copy, which no task mounts until a user chooses it.
         if (identity.IsUnrecorded)

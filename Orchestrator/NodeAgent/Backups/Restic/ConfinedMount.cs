@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
@@ -15,14 +16,15 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
     private static readonly Version MinKernel = new(5, 10);
 
     /// <returns>null without Linux 5.10, <c>nsenter</c> or the right to mount</returns>
-    public static ConfinedMount? Create(string directory)
+    /// <param name="root">a directory above, if tasks can also change the components below that one</param>
+    public static ConfinedMount? Create(string directory, string? root = null)
     {
         if (Environment.OSVersion.Version < MinKernel
             || ProgramPath.Find("nsenter", ProgramPath.Default, "/") is not { } program)
             return null;
         SafeFileHandle? handle = null;
         // Use a dedicated thread: unshare moves it into the namespace for good, along with any thread that it starts.
-        var thread = new Thread(() => handle = Enter(directory));
+        var thread = new Thread(() => handle = Enter(directory, root ?? directory));
         thread.Start();
         thread.Join();
         return handle is null ? null : new ConfinedMount(program, handle);
@@ -38,14 +40,20 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
 
     public void Dispose() => mountNs.Dispose();
 
-    private static SafeFileHandle? Enter(string directory)
+    private static SafeFileHandle? Enter(string directory, string root)
     {
         const uint Restrictions = NoSymlinkFollow | LibC.MS_NODEV | LibC.MS_NOSUID | LibC.MS_NOEXEC;
         if (LibC.unshare(LibC.CLONE_NEWNS) != 0
             || LibC.mount("", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null) != 0
-            || LibC.mount(directory, directory, null, LibC.MS_BIND, null) != 0
-            || LibC.mount("", directory, null, LibC.MS_REMOUNT | LibC.MS_BIND | Restrictions, null) != 0)
+            // Outermost first, so that each component is looked up in a mount that follows no link.
+            || !PathNames.WithParents(directory).Skip(1).TakeWhile(parent => parent.Length >= root.Length).Reverse()
+                .All(parent => Bind(parent, LibC.MS_REC, NoSymlinkFollow))
+            || !Bind(directory, 0, Restrictions))
             return null;
         return FileErrors.OrElse<SafeFileHandle?>(() => File.OpenHandle("/proc/thread-self/ns/mnt"), fallback: null);
     }
+
+    private static bool Bind(string path, uint flags, uint restrictions) =>
+        LibC.mount(path, path, null, LibC.MS_BIND | flags, null) == 0
+        && LibC.mount("", path, null, LibC.MS_REMOUNT | LibC.MS_BIND | restrictions, null) == 0;
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
@@ -66,12 +67,13 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return new ResticResult { IsNewRepository = true };
     }
 
-    public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
+    /// <param name="path">null for a volume. The directory of a host path may also be a file.</param>
+    public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct, PathFiles? path = null)
     {
         var isPrecopy = request.Operation == ResticOperation.Precopy;
         var isLive = request.Operation == ResticOperation.BackUpLive; // the only pass, while the tasks keep running
         // A running task could redirect a root restic to host files with a symlink. This mount disables symlinks.
-        using var mount = ConfinedMount.Create(directory);
+        using var mount = ConfinedMount.Create(directory, path?.Root);
         if (mount is null && Environment.IsPrivilegedProcess && (isPrecopy || isLive))
             return isPrecopy
                 ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {CannotReadSafely}" }
@@ -81,12 +83,14 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         if (isPrecopy)
             await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);
         if (request.RereadSince is { } since) // the final pass must not miss a write that followed the precopy
-            await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
+            await Task.Run(() => VolumeFiles.MarkChanged(directory, path?.Mounts ?? [], since, ct), ct);
         var vanished = isLive ? new VanishedFiles(directory, startedAt) : null;
         var (exit, result) = await RunBackupAsync(
             isPrecopy ? PrecopyHost : request.Host, await SourceArgumentsAsync(directory, ct),
             call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, DeletedFiles = vanished },
             ct);
+        if (mount is not null && path is not null && !isPrecopy) // the confined mount hides those below it
+            result = result with { Note = path.Note };
         // A nonzero exit code here means an incomplete snapshot, which is acceptable for a precopy.
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
@@ -143,7 +147,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     {
         if (Directory.EnumerateFileSystemEntries(directory).Any())
             return new ResticResult();
-        var listing = new SnapshotListing();
+        var isPath = request.Volume?.Place is not null;
+        var listing = new SnapshotListing { MayBeFile = isPath };
         var readListing = JsonLineReader(line =>
         {
             listing.Add(line);
@@ -162,7 +167,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             var call = new ResticCall(
                 ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
             (await restic.RunAsync(call with { OnBytesWritten = Measure, Mount = mount }, ct)).EnsureSuccess();
-            await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
+            var target = isPath ? Path.Join(directory, PathPlace.Content) : directory;
+            await Task.Run(() => VolumeFiles.Publish(staging + root, target), ct);
         }
         finally
         {

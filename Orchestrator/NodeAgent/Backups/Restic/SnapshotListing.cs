@@ -16,6 +16,9 @@ internal sealed class SnapshotListing
     private string? _root;
     private bool _isValid = true;
 
+    /// <summary>The snapshot is restored for a host path, which may be a single file.</summary>
+    public bool MayBeFile { get; init; }
+
     public long Bytes { get; private set; }
 
     /// <param name="line">a line of <c>restic ls --json</c>, which lists a directory before its entries</param>
@@ -27,7 +30,8 @@ internal sealed class SnapshotListing
             return;
         }
         if (_root is null) // the first entry must be a top-level directory
-            _isValid &= type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1;
+            _isValid &= (type == "dir" || (MayBeFile && type == "file"))
+                && path.LastIndexOf('/') == 0 && path.Length > 1;
         else // paths must be unique, or restic could write through a link or device with the same path
             _isValid = _isValid && path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsUnique(path, type);
         _root ??= path;

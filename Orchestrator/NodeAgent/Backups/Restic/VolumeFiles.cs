@@ -30,10 +30,13 @@ internal static class VolumeFiles
 
     /// <summary>Makes restic read recently modified files again, by updating their ctime. A write through a memory
     /// mapping, or within one clock tick, may have followed the first pass without changing a timestamp.</summary>
-    public static void MarkChanged(string directory, DateTimeOffset since, CancellationToken ct)
+    /// <param name="mounts">are not entered</param>
+    public static void MarkChanged(string directory, List<string> mounts, DateTimeOffset since, CancellationToken ct)
     {
-        var recent = new FileSystemEnumerable<string>(directory, (ref entry) => entry.ToFullPath(), WithoutLinks)
+        IEnumerable<string> recent = File.Exists(directory) ? [directory] : new FileSystemEnumerable<string>(
+            directory, (ref entry) => entry.ToFullPath(), WithoutLinks)
         {
+            ShouldRecursePredicate = (ref entry) => mounts.Count == 0 || !mounts.Contains(entry.ToFullPath()),
             ShouldIncludePredicate = (ref entry) =>
             {
                 ct.ThrowIfCancellationRequested();
@@ -50,7 +53,7 @@ internal static class VolumeFiles
     public static bool HasFiles(string directory)
     {
         var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None };
-        return new FileSystemEnumerable<bool>(
+        return File.Exists(directory) || new FileSystemEnumerable<bool>(
             directory, (ref entry) => !entry.IsDirectory || entry.Attributes.HasFlag(FileAttributes.ReparsePoint),
             options).Contains(true);
     }

@@ -335,6 +335,9 @@ public sealed class DockerRuntime(
     public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
         Volumes.FindUserAsync(volume, ct);
 
+    public Task<string?> FindPathUserAsync(string[] paths, PathUsers users, CancellationToken ct) =>
+        Volumes.FindUserAsync(paths, users, ct);
+
     public void RetainVolumes(IEnumerable<string> engineNames) => Volumes.Retain(engineNames);
 
     /// <inheritdoc cref="TaskVolumes.SweepAsync"/>

@@ -133,6 +133,15 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             .Select(ObservationReader.NameOf).FirstOrDefault();
     }
 
+    /// <inheritdoc cref="IVolumeRuntime.FindPathUserAsync"/>
+    public async Task<string?> FindUserAsync(string[] paths, PathUsers users, CancellationToken ct) =>
+        (await client.QueryContainersAsync(new(), ct))
+        .Where(user => ContainerLabels.Find(user.Labels, LabelNames.RestoreTest) is null
+            && (users.HasFlag(PathUsers.Tasks) || ObservationReader.Read(user, cluster) is null)
+            && (user.Mounts ?? []).Any(mount => (mount.RW || users.HasFlag(PathUsers.Readers))
+                && paths.Any(path => MountSources.IsWithin(MountSources.Normalize(mount.Source ?? ""), path))))
+        .Select(ObservationReader.NameOf).FirstOrDefault();
+
     public async Task RemoveAsync(
         VolumeReference volume, Func<string, CancellationToken, Task> removeContainer, CancellationToken ct)
     {

@@ -23,7 +23,9 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
             : await LocateAsync(volume, ct);
 
     /// <summary>Pulls the images, creates any missing volumes, and returns the volumes' directories.</summary>
-    public async Task<string[]> PrepareAsync(VolumeTransferStreamRequest request, CancellationToken ct)
+    /// <param name="replacements">receives those of the host paths that return to their folders</param>
+    public async Task<string[]> PrepareAsync(
+        VolumeTransferStreamRequest request, List<FolderReplacement> replacements, CancellationToken ct)
     {
         if (Runtime is DockerRuntime docker)
             foreach (var image in request.Images)
@@ -32,6 +34,12 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
         var directories = new List<string>();
         foreach (var volume in request.Volumes)
         {
+            if (await FolderReplacement.OpenAsync(Runtime, volume, ct) is { } replacement)
+            {
+                replacements.Add(replacement);
+                directories.Add(await replacement.PrepareAsync(ct));
+                continue;
+            }
             await Runtime.CreateVolumeAsync(volume, ct);
             directories.Add(await LocateUnusedAsync(volume, ct));
         }

@@ -22,11 +22,12 @@ internal sealed class VolumeReceiver(
         channel.Send(Done); // each step is acknowledged with Done
         if (channel.Receive() is not { Kind: VolumeFrameKind.Start } start)
             throw new InvalidDataException("the transfer did not begin with its start command");
-        _directories = channel.Wait(host.PrepareAsync(request, ct));
+        List<FolderReplacement> replacements = [];
         // The directories are opened only once, so that this attempt cannot write to a later volume of the same name.
         var (roots, syncHandles) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
         try
         {
+            _directories = channel.Wait(host.PrepareAsync(request, replacements, ct));
             roots.AddRange(_directories.Select(TreeSyscalls.OpenRoot));
             syncHandles.AddRange(roots.Select(TreeSyscalls.OpenForReading)); // syncfs needs a readable handle
             CheckSpaceAndSendIndex(roots, start);
@@ -35,8 +36,8 @@ internal sealed class VolumeReceiver(
                 foreach (var root in roots)
                     isFinal = new TreeReceiver(root, channel.Reader, OnProgress).Run();
                 channel.KeepAliveDuring(() => syncHandles.ForEach(TreeSyscalls.FlushFileSystem));
-                foreach (var volume in isFinal ? request.Volumes : [])
-                    channel.Wait(host.LocateUnusedAsync(volume, ct)); // fails if a container uses the volume
+                if (isFinal)
+                    channel.Wait(FinishAsync(replacements));
                 channel.Send(Done);
             }
         }
@@ -44,7 +45,19 @@ internal sealed class VolumeReceiver(
         {
             foreach (var handle in roots.Concat(syncHandles))
                 handle.Dispose();
+            replacements.ForEach(replacement => replacement.Dispose());
         }
+    }
+
+    /// <summary>A folder gets its files before the cutover. If the move then fails, no task has used them.</summary>
+    /// <returns>the number of folders</returns>
+    private async Task<int> FinishAsync(List<FolderReplacement> replacements)
+    {
+        foreach (var volume in request.Volumes.Where(volume => volume.Place is not { Suffix.Length: > 0 }))
+            await host.LocateUnusedAsync(volume, ct); // fails if a container uses the volume
+        foreach (var replacement in replacements)
+            await replacement.SwitchAsync(ct);
+        return replacements.Count;
     }
 
     private void CheckSpaceAndSendIndex(List<SafeFileHandle> roots, VolumeTransferFrame start)

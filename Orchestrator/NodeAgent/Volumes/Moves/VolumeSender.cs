@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
@@ -9,6 +10,7 @@ internal sealed class VolumeSender(
     TransferHost host, ImmutableArray<VolumeReference> volumes, TransferChannel channel, CancellationToken ct)
 {
     private const int BufferBytes = 64 * 1024;
+    private const int MaxNoteLength = 1000;
 
     /// <summary>Upper estimates of the disk space for the old and the next index together.</summary>
     private const int IndexBytesPerFile = 300;
@@ -45,16 +47,35 @@ internal sealed class VolumeSender(
     private VolumeTransferFrame MeasureVolumes()
     {
         using var summary = new TreeSummary();
+        List<string> notes = [];
         foreach (var volume in volumes)
         {
-            using var root = TreeSyscalls.OpenRoot(channel.Wait(host.LocateAsync(volume, ct)));
-            summary.AddTree(root, ReportBytesRead);
+            using var tree = channel.Wait(SentTree.OpenAsync(host, volume, isStopped: false, ct));
+            var limit = volume.Place is { MaxBytes: > 0 and var max } ? summary.Bytes + max : long.MaxValue;
+            summary.AddTree(tree.Root, bytes =>
+            {
+                RequireWithin(limit, volume);
+                ReportBytesRead(bytes);
+            }, tree.View);
+            RequireWithin(limit, volume);
+            notes.Add(tree.Note);
         }
+        var note = string.Join("; ", notes.Except([""]));
+        note = note[..Math.Min(note.Length, MaxNoteLength)];
         // The index files must fit on the daemon's disk, because a full disk would stop the daemon.
         var needed = (summary.Files * IndexBytesPerFile) + (summary.Bytes / DataBytesPerIndexByte);
         return DiskSpace.Of(host.ScratchDirectory)?.FreeBytes < needed
             ? throw new IOException($"{host.ScratchDirectory} needs {Amounts.OfBytes(needed)} of free space")
-            : new() { Kind = VolumeFrameKind.Done, Bytes = summary.Bytes, Files = summary.Files };
+            : new() { Kind = VolumeFrameKind.Done, Bytes = summary.Bytes, Files = summary.Files, Note = note };
+
+        void RequireWithin(long limit, VolumeReference volume)
+        {
+            if (summary.Bytes > limit)
+                throw new IOException($"the read-only path {volume.Name} has more than "
+                    + $"{Amounts.OfBytes(volume.Place!.MaxBytes)}, so it moves only by name: swarmnet volume move "
+                    + $"{ShellWords.Quote(volume.Name)} NODE"
+                    + Namespaces.Flag(EngineNames.NamespaceOf(volume.EngineName)));
+        }
     }
 
     private void SendPass(Stream old, Stream next, bool isFinal)
@@ -65,15 +86,14 @@ internal sealed class VolumeSender(
         var pass = new TreePass(host.Clock, ReportBytesRead) { IsFinal = isFinal };
         foreach (var volume in volumes)
         {
-            using var root = TreeSyscalls.OpenRoot(
-                channel.Wait(isFinal ? host.LocateUnusedAsync(volume, ct) : host.LocateAsync(volume, ct)));
-            using var sender = new TreeSender(new TreeIndex(reader), index, channel.Writer, pass);
-            sender.Run(root);
+            using var tree = channel.Wait(SentTree.OpenAsync(host, volume, isFinal, ct));
+            using var sender = new TreeSender(new TreeIndex(reader), index, channel.Writer, pass) { View = tree.View };
+            sender.Run(tree.Root);
         }
         channel.Flush();
         // Check that each volume still exists: one deleted during the walk would look as if its files were deleted.
         foreach (var volume in isFinal ? volumes : [])
-            channel.Wait(host.LocateUnusedAsync(volume, ct));
+            channel.Wait(SentTree.OpenAsync(host, volume, isStopped: true, ct)).Dispose();
     }
 
     private void ReportBytesRead(int bytes) => channel.ReportProgress(_bytesRead += bytes);

@@ -28,6 +28,8 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
 
     private bool _tracksMappedWrites;
 
+    public TreeView View { get; init; } = TreeView.Whole;
+
     /// <summary>Indexes a receiver's tree, so that an interrupted transfer sends no block twice. It runs as a final
     /// pass, which records only block hashes: the receiver's stamps mean nothing to the sender.</summary>
     public static void WriteIndex(SafeFileHandle root, BinaryWriter index, TimeProvider clock, Action<int> progress)
@@ -61,7 +63,7 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
     private void VisitChildren(SafeFileHandle directory)
     {
         var depth = _output.Path.Count + 1;
-        foreach (var name in TreeSyscalls.List(directory))
+        foreach (var name in View.List(directory, _output.Path))
         {
             while (oldIndex.Entry.Depth == depth && string.CompareOrdinal(oldIndex.Entry.Name, name) < 0)
                 SendDeletion();
@@ -69,7 +71,7 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
             TreeWire.RequireDepth(depth);
             pass.Progress(0);
             // If the file has just vanished, its old entry remains, and a later call of SendDeletion removes it.
-            using (var file = TreeSyscalls.Find(directory, name))
+            using (var file = View.Find(directory, _output.Path))
                 if (file is not null)
                     Visit(file, name, depth);
             _output.Path.RemoveAt(depth - 1);
@@ -89,6 +91,8 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
         var cutoff = pass.Clock.GetUtcNow() - pass.MinStampAge;
         var status = TreeSyscalls.StatusOf(file);
         _summary.Add(depth, name, status);
+        if (depth == 1 && View != TreeView.Whole) // the path may be a mount point
+            _tracksMappedWrites = TreeSyscalls.TracksMappedWrites(file);
         var linkTarget = EarlierLinkOf(status);
         var kind = linkTarget is not null ? TreeEntryKind.Link : KindOf(status);
         if (OldIndexIsAt(name, depth) && oldIndex.Entry.Kind != kind)

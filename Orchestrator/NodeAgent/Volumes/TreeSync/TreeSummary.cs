@@ -18,7 +18,8 @@ internal sealed class TreeSummary : IDisposable
     public UInt128 Digest => BinaryPrimitives.ReadUInt128LittleEndian(_hash.GetCurrentHash());
 
     /// <param name="progress">called for each file with 0 bytes; throws to end the walk</param>
-    public void AddTree(SafeFileHandle root, Action<int> progress) => AddTree(root, 0, "", progress);
+    public void AddTree(SafeFileHandle root, Action<int> progress, TreeView? view = null) =>
+        AddTree(root, [], view ?? TreeView.Whole, progress);
 
     public void Add(int depth, string name, TreeStatus status)
     {
@@ -32,17 +33,19 @@ internal sealed class TreeSummary : IDisposable
 
     public void Dispose() => _hash.Dispose();
 
-    private void AddTree(SafeFileHandle file, int depth, string name, Action<int> progress)
+    private void AddTree(SafeFileHandle file, List<string> path, TreeView view, Action<int> progress)
     {
         progress(0);
-        TreeWire.RequireDepth(depth);
+        TreeWire.RequireDepth(path.Count);
         var status = TreeSyscalls.StatusOf(file);
-        Add(depth, name, status);
-        foreach (var childName in status.Type == TreeStatus.Directory ? TreeSyscalls.List(file) : [])
+        Add(path.Count, path.LastOrDefault(""), status);
+        foreach (var name in status.Type == TreeStatus.Directory ? view.List(file, path) : [])
         {
-            using var child = TreeSyscalls.Find(file, childName);
+            path.Add(name);
+            using var child = view.Find(file, path);
             if (child is not null)
-                AddTree(child, depth + 1, childName, progress);
+                AddTree(child, path, view, progress);
+            path.RemoveAt(path.Count - 1);
         }
     }
 }

@@ -208,11 +208,14 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     {
         string[] names = operation == Operation.Restore && !scenario.OneIn(4)
             ? [.. scenario.Restic.Stored.Select(snapshot => snapshot.Volume)]
-            : [.. State.ManagedVolumes.Select(copy => copy.Name)];
+            : [.. State.Volumes.Values.Select(copy => copy.Name)];
         if (names.Length == 0)
             return;
         var volume = new VolumeCommands(scenario, scenario.Any(names));
-        volume.Read();
+        if (!volume.IsPath)
+            volume.Read();
+        else if (operation is Operation.Reset or Operation.RemoveVolume or Operation.RemoveInEngines)
+            return; // the folder would keep its files, and a later deployment would rightly find them
         switch (operation)
         {
             case Operation.BackUp: volume.BackUp(); break;
@@ -279,7 +282,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         team.Remove(spec.Name);
         var keepsData = PlainSpecs.Services.Contains(spec.Name) && scenario.OneIn(2);
         scenario.Later(keepsData ? 0 : 15, 20, () => team.Deploy(spec.Name, Specs.GoodImageOf(spec.Name)));
-        if (keepsData || Specs.VolumesOf(spec).ToArray() is not [_, ..] names)
+        if (keepsData || Specs.VolumesOf(spec).Where(name => !new VolumeCommands(scenario, name).IsPath).ToArray() is not [_, ..] names)
             return;
         var volume = new VolumeCommands(scenario, scenario.Any(names));
         scenario.Later(8, 15, scenario.OneIn(2) ? volume.Reset : volume.Remove);

@@ -12,5 +12,6 @@ internal enum Effect
     GlobalUpdate, ConstraintApplied, MistypedConstraint, MovedByLabel, PodDeleted, PullSecretRemoved,
     NodeRemoved, NodeHadData, MemoryEviction, BoundPathUnderPressure, RestartedAfterReboot, MemberStopped,
     RequestDuringLoad, ImageVolumeKept, ImageVolumeRenewed, ImageVolumeMoved, ImageVolumeRestored,
-    ImageVolumeLeftBehind, TwoTasksWrote, FirstWriteAtStop, ReplicasSharedVolume, FolderReused,
+    ImageVolumeLeftBehind, TwoTasksWrote, FirstWriteAtStop, ReplicasSharedVolume, FolderReused, FolderMoved,
+    FolderReplaced,
 }

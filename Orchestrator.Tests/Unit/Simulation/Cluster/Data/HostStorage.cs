@@ -13,8 +13,10 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, DiskVolume> _volumes = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, DiskVolume> _folders = PlainSpecs.Folders.ToDictionary(
-        path => path, path => new DiskVolume(host.Id, path, new() { Name = path }, scenario.Writes.NewContent()));
+    private readonly Dictionary<string, DiskVolume> _folders = [];
+
+    /// <summary>The folders beside a path, by that path with their suffix: new files, and replaced ones.</summary>
+    private readonly Dictionary<string, DiskVolume> _siblings = [];
 
     private readonly SortedDictionary<string, PushedImage> _images = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rejectedImages = new(StringComparer.Ordinal);
@@ -23,6 +25,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     private ImmutableArray<VolumeIdentityUpdate> _identities = [];
 
     public IReadOnlyDictionary<string, DiskVolume> Volumes => _volumes;
+
+    public IEnumerable<DiskVolume> All => _volumes.Values.Concat(_folders.Values).Concat(_siblings.Values);
 
     /// <summary>By reference.</summary>
     public IReadOnlyDictionary<string, PushedImage> Images => _images;
@@ -44,15 +48,37 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         },
     };
 
-    public DiskVolume? Find(VolumeReference reference) =>
-        _volumes.TryGetValue(reference.EngineName, out var volume) && reference.Matches(volume.Entry) ? volume : null;
+    public DiskVolume? Find(VolumeReference reference) => reference.Place is { Folder: [_, ..] path } place
+        ? place.Suffix.Length > 0 ? _siblings.GetValueOrDefault($"{path}{place.Suffix}.new") : FolderAt(EngineNames.NamespaceOf(place.Copy), path)
+        : _volumes.TryGetValue(reference.EngineName, out var volume) && reference.Matches(volume.Entry) ? volume : null;
 
     /// <returns>null if another volume has the name</returns>
     public DiskVolume? Create(VolumeReference reference)
     {
-        var name = EngineNames.Of(EngineNames.NamespaceOf(reference.EngineName), reference.Name);
-        CreateIfMissing(name, reference.EngineName, reference.Id);
+        var space = EngineNames.NamespaceOf(reference.EngineName);
+        var name = EngineNames.Of(space, reference.Place is null ? reference.Name : PathNames.OfHostPath(reference.Name));
+        if (reference.Place is { Suffix: [_, ..] suffix })
+            _siblings.TryAdd($"{reference.Name}{suffix}.new", new(host.Id, name, new() { Name = name }, scenario.Writes.NewContent()));
+        else
+            CreateIfMissing(name, reference.EngineName, reference.Id);
         return Find(reference);
+    }
+
+    /// <summary>Gives a folder the files that were written beside it.</summary>
+    /// <returns>the error; empty on success</returns>
+    public string Switch(VolumeReference reference)
+    {
+        var (aside, folder) = (reference.Name + reference.Place!.Suffix, FolderAt(EngineNames.NamespaceOf(reference.EngineName), reference.Name));
+        if (Find(reference) is not { } fresh)
+            return _siblings.ContainsKey(aside) ? "" : "the new files have vanished";
+        if (IsMounted(folder))
+            return "a container uses the folder";
+        (folder.Content, fresh.Content) = (fresh.Content, folder.Content);
+        _siblings.Remove($"{aside}.new");
+        _siblings.Add(_siblings.ContainsKey(aside) ? $"{aside}-{scenario.Writes.NewContent().Origin}" : aside, fresh);
+        scenario.Cluster.Trace(() => $"{folder} has replaced {fresh}");
+        scenario.Count(Effect.FolderReplaced);
+        return "";
     }
 
     public bool IsMounted(DiskVolume volume) => host.Runtime.Running.Any(one => VolumesOf(one).Contains(volume));
@@ -61,15 +87,15 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 
     public DiskVolume[] VolumesOf(Container container) =>
     [
-        .. container.Assignment.Template.Container.Mounts
+        .. container.Assignment.Template.Container.Mounts.Where(mount => !mount.ReadOnly)
             .Select(mount => mount.Type == MountType.Bind
-                ? _folders.GetValueOrDefault(mount.Source)
+                ? FolderAt(container.Assignment.Namespace, mount.Source)
                 : _volumes.GetValueOrDefault(EngineNameOf(container.Assignment, mount)))
             .Append(container.ImageMount is { IsOwn: true } own ? own.Volume : null).OfType<DiskVolume>(),
     ];
 
-    public PathReport Examine(string path) => _folders.TryGetValue(path, out var folder)
-        ? new() { OnLocalDisk = true, HasAll = folder.Content.LastWrite > 0 }
+    public PathReport Examine(string path) => PlainSpecs.Folders.Contains(path)
+        ? new() { OnLocalDisk = true, HasAll = _folders.GetValueOrDefault(path)?.Content.LastWrite > 0 }
         : new() { OnLocalDisk = true, HasAll = host == scenario.Cluster.Hosts[0], HasMissing = host != scenario.Cluster.Hosts[0] };
 
     /// <exception cref="RuntimeException">the image or a volume is missing</exception>
@@ -250,6 +276,14 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 
     private static string ImageVolumeOf(Assignment task) => PlainSpecs.ImageVolumeOf(task.Namespace, task.ServiceName, task.Slot);
 
+    private DiskVolume FolderAt(string space, string path)
+    {
+        var name = EngineNames.Of(space, PathNames.OfHostPath(path));
+        if (!_folders.ContainsKey(path))
+            _folders.Add(path, new(host.Id, name, new() { Name = name }, scenario.Writes.NewContent()));
+        return _folders[path];
+    }
+
     private void Write(Container container, DiskVolume[] volumes) => scenario.Writes.Write(
         container, container.ImageMount is { IsWriting: false } image ? Array.FindAll(volumes, one => one != image.Volume) : volumes);
 
@@ -257,6 +291,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     {
         if (volumes.Any(volume => _folders.ContainsValue(volume) && volume.Content.LastWrite > 0))
             scenario.Count(Effect.FolderReused);
+        if (volumes.Any(volume => _volumes.ContainsValue(volume) && PathNames.IsHostPath(EngineNames.DisplayName(volume.Name))))
+            scenario.Count(Effect.FolderMoved);
         if (container.Assignment is { ServiceName: PlainSpecs.Shop, Slot: > 1 })
             scenario.Count(Effect.ReplicasSharedVolume);
     }
@@ -274,6 +310,11 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     /// <returns>the error; empty if the volume is gone</returns>
     private string Remove(VolumeReference reference)
     {
+        if (reference.Place is { } place)
+        {
+            _siblings.Remove($"{place.Folder}{place.Suffix}.new");
+            return "";
+        }
         if (Find(reference with { Generation = long.MaxValue }) is not { } volume)
             return "";
         if (reference.HasBecomeCurrent(volume.Entry))

@@ -21,10 +21,10 @@ internal static class PlainSpecs
     /// <summary>Replicas that write to one named volume.</summary>
     public const string Shop = "shop";
 
-    /// <summary>Writes to <see cref="Folder"/>.</summary>
+    /// <summary>Writes to a <see cref="Folder"/> of its project.</summary>
     public const string Files = "files";
 
-    /// <summary>Writes to a folder and to the image's volume.</summary>
+    /// <summary>Writes to an absolute path and to the image's volume.</summary>
     public const string Mail = "mail";
 
     /// <summary>The <c>VOLUME</c> of the images.</summary>
@@ -36,6 +36,9 @@ internal static class PlainSpecs
     public static ImmutableArray<string> Folders { get; } = [Folder(Files), Folder(Mail)];
 
     public static string Folder(string service) => $"/srv/{service}";
+
+    /// <summary>The name under which the manual lists a service's folder.</summary>
+    public static string FolderVolumeOf(string service) => $"host-path.srv.{service}";
 
     public static bool IsDatabase(string service) => service is Postgres or Forum;
 

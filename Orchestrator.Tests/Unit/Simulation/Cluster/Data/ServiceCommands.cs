@@ -43,8 +43,8 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
             spec = spec with { Labels = spec.Labels.SetItem(WorkloadLabels.PullSecrets, login.Name) };
         }
         ExaminePaths(manager, spec);
-        if (old is null && name == Specs.Proxy)
-            await BindProjectFileAsync(manager, spec with { Namespace = space });
+        if (old is null && name is Specs.Proxy or PlainSpecs.Files)
+            await BindProjectPathAsync(manager, spec with { Namespace = space });
         if (old is null)
             await ServiceWrites.CreateAsync(manager, spec, "", None);
         else
@@ -115,11 +115,13 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
                 new(hosts.ToDictionary(host => host.Id, host => host.Storage!.Examine(mount.Source)));
     }
 
-    private Task<IReadOnlyList<string>> BindProjectFileAsync(ManagerContext manager, ServiceSpec spec) =>
+    private Task<IReadOnlyList<string>> BindProjectPathAsync(ManagerContext manager, ServiceSpec spec) =>
         manager.CommitAsync(state =>
         {
             var binder = new ProjectBinder(state, state.Node(scenario.Cluster.Hosts[0].Id)!, new Dictionary<string, PathFacts>(), scenario.Now);
-            return binder.Bind(spec.Namespace, [new(spec, [new() { Source = Specs.ProjectFile, Name = "./nginx.conf" }])]);
+            var mount = spec.Template.Container.Mounts.Single();
+            var path = new HostPath { Source = mount.Source, Name = $"./{Path.GetFileName(mount.Source)}", IsWritable = !mount.ReadOnly };
+            return binder.Bind(spec.Namespace, [new(spec, [path])]);
         }, None);
 
     private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)

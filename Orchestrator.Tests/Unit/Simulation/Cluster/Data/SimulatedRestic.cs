@@ -66,6 +66,7 @@ internal sealed class SimulatedRestic(DataScenario scenario)
             ResticOperation.BackUpStream or ResticOperation.RestoreStream => () => RunCommand(node, request, task),
             ResticOperation.RestoreFiles => () => RestoreFiles(node, request),
             ResticOperation.CopyVolume => () => CopyVolume(node, request),
+            ResticOperation.SwitchFolder => () => Failure(node.Storage.Switch(request.Volume!)),
             ResticOperation.Prune => () => Forget(request),
             _ => throw new UnreachableException(),
         };
@@ -88,7 +89,7 @@ internal sealed class SimulatedRestic(DataScenario scenario)
             return () => Failure("a container is using the volume");
         var atStart = volume.Content;
         return () => needsStop
-            && node.Host.Agent!.Tasks.Any(task => SuspensionStepper.HasResumed(task, volume.Entry.Name))
+            && node.Host.Agent!.Tasks.Any(task => SuspensionStepper.HasResumed(task, request.Volume!.Place?.Copy ?? volume.Entry.Name))
             ? Failure("the node resumed the task")
             : Save(node.Host, request, volume, isTorn: volume.Content != atStart);
     }

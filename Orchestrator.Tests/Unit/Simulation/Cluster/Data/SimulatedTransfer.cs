@@ -9,10 +9,10 @@ internal sealed class SimulatedTransfer(DataScenario scenario, Office office, Vo
     private readonly NodeConnection _target = new(scenario, office, move.Target!.Value);
 
     private readonly VolumeReference[] _sent =
-        [.. MoveRecords.CopiesOn(office.State, move, move.Source).Select(VolumeReference.To)];
+        [.. MoveRecords.ReferencesOn(office.State, move, move.Source)];
 
     private readonly VolumeReference[] _received =
-        [.. MoveRecords.CopiesOn(office.State, move, move.Target).Select(VolumeReference.To)];
+        [.. MoveRecords.ReferencesOn(office.State, move, move.Target)];
 
     public TransferStatus Status { get; private set; } = new() { ActiveAt = office.Now };
 
@@ -43,6 +43,9 @@ internal sealed class SimulatedTransfer(DataScenario scenario, Office office, Vo
                 Fail(_target, "another volume has the name", isFatal: true);
             else if (Status.Passes > 0)
                 volume.Content = content;
+        foreach (var reference in _received.Where(one => Status is { IsFinal: true, Error: null } && one.Place is { Suffix: not "" }))
+            if (_target.Storage.Switch(reference) is [_, ..] error)
+                Fail(_target, error, isFatal: true);
     }
 
     private bool CheckEnds()

@@ -57,6 +57,7 @@ internal static class Specs
         Site => ["uploads"],
         PlainSpecs.Postgres => [PlainSpecs.ImageVolumeOf("", service, slot: 1)],
         PlainSpecs.Forum or PlainSpecs.Shop => [service],
+        PlainSpecs.Files => [PlainSpecs.FolderVolumeOf(service)],
         _ => Members.Contains(service) ? [service] : [],
     };
 
@@ -161,10 +162,11 @@ internal static class Specs
     /// <summary>Managers rewrite a mount's source, so the checks derive the volume's name from the target. The members
     /// of a group have one target, and volumes that are named after them.</summary>
     public static string VolumeOf(string space, string service, Mount mount, int slot) => EngineNames.Of(
-        space, Members.Contains(service) ? service : mount.Target[1..].Replace("SLOT", $"{slot}", StringComparison.Ordinal));
+        space, PathNames.IsHostPath(mount.Source) ? mount.Source[..^9] : Members.Contains(service) ? service : mount.Target[1..].Replace("SLOT", $"{slot}", StringComparison.Ordinal));
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec, int slot) =>
         VolumeMountsOf(spec.Template).Select(mount => VolumeOf(spec.Namespace, spec.Name, mount, slot))
+            .Concat(spec.Name is PlainSpecs.Files or PlainSpecs.Mail ? [EngineNames.Of(spec.Namespace, PlainSpecs.FolderVolumeOf(spec.Name))] : [])
             .Concat(PlainSpecs.HasImageVolume(spec.Name) ? [PlainSpecs.ImageVolumeOf(spec.Namespace, spec.Name, slot)] : []);
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec) =>

@@ -3,6 +3,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
@@ -14,6 +15,8 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 internal sealed class VolumeCommands(DataScenario scenario, string name)
 {
     private readonly string _plain = EngineNames.DisplayName(name);
+
+    public bool IsPath => PathNames.IsHostPath(_plain);
 
     public void SetPolicy(bool isScheduled) =>
         Write("volume backup --repository", manager => Backups(manager).SetPolicy(Specs.PolicyOf(_plain, isScheduled)));

@@ -81,7 +81,7 @@ internal sealed class WriteChecker(DataScenario scenario)
         scenario.ImageVolumes.Deleted(volume);
         if (ExpectedIn(volume.Name) is not { } expected || _undecided.Contains(volume.Name))
             return;
-        var remaining = scenario.Cluster.Hosts.Concat(scenario.Cluster.RetiredHosts).SelectMany(host => host.Storage!.Volumes.Values);
+        var remaining = scenario.Cluster.Hosts.Concat(scenario.Cluster.RetiredHosts).SelectMany(host => host.Storage!.All);
         SafetyViolation.Unless(
             remaining.Any(other => other.Content == expected), "the newest copy is not deleted", () => $"{volume}");
         scenario.Count(Effect.StaleCopyRemoved);

@@ -136,7 +136,8 @@ internal sealed class PlanReport(
             sources.ExceptWith(pins.Paths.Where(path => path.Local).Select(path => path.Source));
         _remotePaths = [.. pins.Paths.Where(path => sources.Contains(path.Source))];
         changes.Warnings.AddRange(pins.Warnings);
-        foreach (var node in _remotePaths.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
+        foreach (var node in _remotePaths.Where(path => path.Volume is null)
+            .DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
             changes.Warnings.Add($"these bind mounts use the files on node {node.Key}, and nothing is copied from this "
                 + $"host: {string.Join(", ", node.Select(path => path.Source))}");
     }

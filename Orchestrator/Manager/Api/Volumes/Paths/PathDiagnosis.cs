@@ -1,5 +1,6 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Locality;
+using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Manager.Problems;
@@ -19,9 +20,10 @@ internal static class PathDiagnosis
             $"make the node available again; or {use.Location.Advice()}")).Take(MaxFindings);
 
     /// <summary>The warnings to show when the node is drained or removed.</summary>
-    public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) => (
-        from use in BoundTo(state, id => id == node)
-        select $"{use.Location}, and bind mounts do not move. Service {use.Service.UniqueName} " + (use.Waits
+    /// <param name="takesPaths">the command moves or restores the paths that have records</param>
+    public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node, bool takesPaths = false) => (
+        from use in BoundTo(state, id => id == node && !(takesPaths && state.AllowsNewFields()))
+        select $"{use.Location}, and stays there. Service {use.Service.UniqueName} " + (use.Waits
             ? $"will wait. To run it elsewhere, {use.Location.Advice()}"
             : "will start elsewhere without this data (volume failover)."))
         .Concat(UnboundOn(state, state.Node(node)!));

@@ -36,7 +36,7 @@ internal sealed class PathEndpoints(ApiContext context)
     /// <param name="state">the view of a namespace</param>
     public BoundPathsDto List(StateSnapshot state, string stack) => new()
     {
-        Paths = PathsOf(BindingsOf(PathCopies.All(state))), AcceptsUploads = true,
+        Paths = PathsOf(state, BindingsOf(PathCopies.All(state))), AcceptsUploads = true,
         Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state, stack) : null,
     };
 
@@ -45,8 +45,9 @@ internal sealed class PathEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id")).Id;
-        var paths = PathsOf(BindingsOf(PathCopies.All(state).Where(copy => copy.NodeId == node)));
-        return RespondAsync(http, new() { Paths = paths, Warnings = [.. PathDiagnosis.WarningsFor(state, node)] });
+        var paths = PathsOf(state, BindingsOf(PathCopies.All(state).Where(copy => copy.NodeId == node)));
+        return RespondAsync(
+            http, new() { Paths = paths, Warnings = [.. PathDiagnosis.WarningsFor(state, node, http.Flag("moves"))] });
     }
 
     private async Task SearchAsync(HttpContext http)
@@ -90,7 +91,7 @@ internal sealed class PathEndpoints(ApiContext context)
             binder = new(state, projectNode, facts, manager.Time.GetUtcNow());
             return binder.Bind(manager.Namespace, services);
         }, ct);
-        return new() { Paths = PathsOf(binder.Bindings), Warnings = binder.Warnings };
+        return new() { Paths = PathsOf(manager.State, binder.Bindings), Warnings = binder.Warnings };
     }
 
     private async Task ResetAsync(HttpContext http)
@@ -110,7 +111,7 @@ internal sealed class PathEndpoints(ApiContext context)
             bindings = reset.BindTo(Lookups.Node(state, node));
             return reset.Changes;
         }, http.RequestAborted);
-        await RespondAsync(http, new() { Paths = PathsOf(bindings) });
+        await RespondAsync(http, new() { Paths = PathsOf(manager.State, bindings) });
     }
 
     /// <summary>The request's services, each with the listed paths that it mounts. A path's name is its relative
@@ -149,16 +150,20 @@ internal sealed class PathEndpoints(ApiContext context)
     private static Task RespondAsync(HttpContext http, BoundPathsDto paths) =>
         Respond.JsonAsync(http, paths, PathJson.Wire.BoundPathsDto);
 
-    private List<BoundPathDto> PathsOf(IEnumerable<(Volume Copy, string Service)> bindings) =>
+    private List<BoundPathDto> PathsOf(StateSnapshot state, IEnumerable<(Volume Copy, string Service)> bindings) =>
     [
         .. from binding in bindings
            let path = binding.Copy.HostPath!
+           let holder = NestedPaths.HolderOf(state, binding.Copy.Namespace, path.Source, binding.Copy.NodeId)
            orderby binding.Service
            select new BoundPathDto
            {
                Service = binding.Service, Source = path.Source, Name = path.Name, Node = binding.Copy.Hostname,
                Local = binding.Copy.NodeId == context.Node.Status.NodeId, Writable = path.IsWritable,
                Confirmed = binding.Copy.IsCreated, // a task has mounted it, or a user has chosen the node
+               Volume = holder?.DisplayName,
+               MayHaveData = holder is not null
+                   && NestedPaths.Around(state, holder).Append(holder).Any(copy => copy.HostPath!.IsWritable),
            },
     ];
 }

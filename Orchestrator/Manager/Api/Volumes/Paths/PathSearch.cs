@@ -66,7 +66,8 @@ internal sealed class PathSearch
         ManagerContext manager, string path, CancellationToken ct, string? mounted = null)
     {
         var state = manager.State;
-        if (PathCopies.At(state, manager.Namespace, path).ToList() is not [var copy])
+        if (PathCopies.At(state, manager.Namespace, path).ToList() is not [var copy]
+            || NestedPaths.HolderOf(state, manager.Namespace, path, copy.NodeId) is not null)
             return false;
         var mountPoints =
             from service in copy.ServiceNames().Select(state.ServiceNamed).OfType<Service>()

@@ -33,7 +33,7 @@ internal sealed class ProjectBinder(
 {
     private readonly PathChangeSet _paths = new(state, now);
     private readonly ILookup<string, Volume> _stored = PathCopies.All(state)
-        .OrderByDescending(copy => copy.Meta.CreatedAt)
+        .OrderByDescending(copy => (copy.IsManagedPath, copy.Meta.CreatedAt))
         .SelectMany(PathCopies.ServiceNames, (copy, name) => (copy, name))
         .ToLookup(use => use.name, use => use.copy);
 
