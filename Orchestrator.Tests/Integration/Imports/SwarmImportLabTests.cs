@@ -30,6 +30,7 @@ internal sealed class SwarmImportLabTests
             image: nginx:latest
             ports: [{ target: 80, published: 8081, mode: host }]
             deploy: { mode: global, placement: { constraints: [node.labels.tier==app] } }
+        networks: { default: { attachable: true } }
         volumes: { data: {} }
         secrets: { password: { file: ./password }, key: { file: ./key } }
         configs: { site: { file: ./password } }

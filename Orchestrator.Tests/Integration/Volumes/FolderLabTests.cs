@@ -42,6 +42,11 @@ internal sealed class FolderLabTests : ManualTests
         await StartClusterAsync(hosts: 2);
         await Lab.DockerAsync(2, "network", "create", "proxy");
         Assert.That((await TryAsync("swarmnet network create -d overlay --attachable proxy")).Errors, Does.Contain("node host2 has a network proxy"));
+        var deployment = await TryAsync("""
+            echo '{services: {app: {image: "busybox:local", networks: [proxy]}}, networks: {proxy: {name: proxy, attachable: true}}}' |
+              swarmnet stack deploy -d --resolve-image never -c - shop
+            """);
+        Assert.That(deployment.Errors, Does.Contain("node host2 has a network proxy"));
         await RunAsync("swarmnet network create -d overlay proxy");
     }
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Control.Volumes.Paths;
+using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -148,6 +149,27 @@ internal sealed class FolderMoveTests
         };
         var outcome = await _shop.RunAsync(Deploy, "services: {db: {image: app, network_mode: host, volumes: ['./pg:/data']}}");
         Assert.That(outcome.Error, Does.Contain("/srv/shop/pg no longer exists"));
+    }
+
+    [Test]
+    public async Task A_path_through_the_shells_link_to_the_project_is_a_project_path([Values] bool isLink)
+    {
+        _shop.ChangeClient = context => context with
+        {
+            Variable = name => name == "PWD" ? "/srv/current" : null,
+            Stat = (path, _) => new(PathKind.Directory, default, 0, 0, default) { Inode = (1, isLink || path == "/srv/shop" ? 1UL : 2) },
+        };
+        await _shop.DeployAsync("db: volumes: ['${PWD}/pg:/data']");
+        Assert.That(MountsOf("db"), Is.EqualTo(isLink ? "/srv/shop/pg" : "/srv/current/pg"));
+    }
+
+    [Test]
+    public async Task No_advice_moves_a_volume_to_a_node_that_is_down([Values] bool isDown)
+    {
+        await _shop.DeployAsync(Database, "other: volumes: ['data:/named'], deploy: {placement: {constraints: [node.hostname==c]}}");
+        Cluster.Set(isDown ? NodeState.Down : NodeState.Ready, "b");
+        Cluster.Update(_shop.IdOf("db"), spec => VolumeCluster.Mounting(spec, [.. spec.Template.Container.Mounts, VolumeCluster.Named("shop_data")]));
+        Assert.That(Cluster.ReasonOf(_shop.IdOf("db")).Contains("volume move shop_data b", StringComparison.Ordinal), Is.EqualTo(!isDown));
     }
 
     [Test]

@@ -162,6 +162,14 @@ internal sealed class ImageVolumeTests
         Assert.That(said, Has.Count.EqualTo(warnings).And.All.Contain("--storage /data:backing=none"));
     }
 
+    [Test]
+    public void A_label_that_discards_kept_data_says_when_it_takes_effect()
+    {
+        CreateAndWrite();
+        var spec = Stating(State.Service(_app)!.Spec, "/data:backing=none");
+        Assert.That(VolumeWarnings.Of(spec, State), Has.One.Contain("until swarmnet service update --force app"));
+    }
+
     [TestCase(true, null, null, true), TestCase(true, "/data", null, true), TestCase(true, "/other", null, false)]
     [TestCase(false, null, null, false), TestCase(false, null, "managed", true), TestCase(true, "/data", "none", false)]
     public void A_stated_unnamed_volume_is_kept_only_for_a_data_directory_or_on_request(bool isDatabase, string? directory, string? backing, bool isKept)

@@ -68,7 +68,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
             return VolumeAdvice.Lost(other.CliArguments);
         const string move = "bring them to one node with swarmnet volume move";
         return other.Path is { } path
-            ? $"{path.Advice(nodeOfFirst)}; or {move} {first.CliArguments} {path.Hostname}"
+            ? path.Advice(nodeOfFirst) + (path.IsAvailable ? $"; or {move} {first.CliArguments} {path.Hostname}" : "")
             : $"{move} {other.CliArguments} {first.Nodes.First(item => item.Id == nodeOfFirst).Hostname}";
     }
 }

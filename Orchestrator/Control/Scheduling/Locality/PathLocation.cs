@@ -10,6 +10,8 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath
 {
     public string Hostname => state.Node(node)?.Description.Hostname ?? hostname;
 
+    public bool IsAvailable => state.Node(node) is { IsDown: false };
+
     public string Source => path.Source;
 
     public string CliArguments => ShellWords.Quote(Source) + Namespaces.Flag(spec.Namespace);
@@ -30,7 +32,7 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath
         if (!state.AllowsNewFields() || Source.Contains("{{", StringComparison.Ordinal)
             || PathCopies.At(state, spec.Namespace, Source).FirstOrDefault(one => one.NodeId == node) is not { } copy)
             return reset;
-        if (state.Node(node) is not { IsDown: false })
+        if (!IsAvailable)
             return KeptVolumes.HasOwnPolicy(state, copy.Name)
                 ? $"restore it from its backup: swarmnet node replace {Hostname}"
                 : reset;

@@ -8,8 +8,14 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <param name="ClusterId">the id of the cluster network that it implements; empty for a local network</param>
 internal sealed record EngineNetwork(string Id, string Name, string ClusterId)
 {
+    /// <summary>It belongs to the engine's own Swarm mode.</summary>
+    public bool IsOfSwarmMode { get; init; }
+
     public static EngineNetwork Read(JsonNode network) =>
-        new(network.Text("Id"), network.Text("Name"), network.Field("Labels").Text(LabelNames.NetworkId));
+        new(network.Text("Id"), network.Text("Name"), network.Field("Labels").Text(LabelNames.NetworkId))
+        {
+            IsOfSwarmMode = network.Text("Scope") == PredefinedNetworks.SwarmScope,
+        };
 
     /// <param name="text">a name, an id, or a prefix of an id</param>
     public bool IsNamed(string text) => Name == text || HasPrefix(Id, text) || HasPrefix(ClusterId, text);

@@ -51,20 +51,23 @@ internal sealed class NetworkCreation(HttpContext http, ApiContext context)
         else // also rejects a local network on a host without Docker
         {
             var manager = context.RequireManager(http);
-            if (network is { Attachable: true, Driver: NetworkSpec.Overlay } && !isLocal)
-                await RequireNameFreeAsync(manager, name);
+            await RequireNameFreeAsync(context, manager, network, http.RequestAborted);
             await RespondAsync(await CreateInClusterAsync(context, manager, network, http.RequestAborted));
         }
     }
 
-    /// <summary>Containers find a network by its name in their engine, so they would join the engine's own.</summary>
-    private async Task RequireNameFreeAsync(ManagerContext manager, string name)
+    /// <summary>Containers find an attachable overlay by its name in their engine, so they would join the engine's own
+    /// network of that name. One of Swarm mode does not count, because an import keeps its name.</summary>
+    public static async Task RequireNameFreeAsync(
+        ApiContext context, ManagerContext manager, NetworkCreateDto network, CancellationToken ct)
     {
-        var (engineName, ct) = (EngineNames.Of(manager.Namespace, name), http.RequestAborted);
+        if (network is not { Attachable: true, Driver: null or "" or NetworkSpec.Overlay, Name: { } name })
+            return;
+        var engineName = EngineNames.Of(manager.Namespace, name);
         var lists = await context.Engines.OfCluster(manager)
             .CallAllAsync(engine => engine.ListNetworksAsync(ct), EngineView.ListTimeout, ct);
         foreach (var (engine, networks) in lists.Found)
-            if (networks.Any(network => network.Name == engineName && network.ClusterId.Length == 0))
+            if (networks.Any(own => own is { ClusterId: "", IsOfSwarmMode: false } && own.Name == engineName))
                 throw ApiException.Conflict($"the engine of node {engine.Name} has a network {engineName} of its own: "
                     + $"choose another name, or first run docker network rm {engineName} there");
     }

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
@@ -35,11 +36,14 @@ internal static class KeptVolumeWarnings
             if (!VolumeMounts.Of(spec, old!.Id, copy.Owner!.Slot).Any(mount => mount.Name == copy.Name))
                 yield return $"{spec.Name} no longer mounts the data that it wrote to {copy.Owner.Path}. It is kept in "
                     + $"volume {copy.DisplayName}: to use it, mount that volume"
-                    + (TemplateIdentity.Matches(old.Spec)(spec)
-                        ? ". Its running tasks keep that data until swarmnet service update --force "
-                            + spec.Name + Namespaces.Flag(spec.Namespace)
-                        : "");
+                    + (StorageLabelOf(spec) == StorageLabelOf(old.Spec)
+                        ? ""
+                        : ". Tasks that keep running use that data until swarmnet service update --force "
+                            + spec.Name + Namespaces.Flag(spec.Namespace));
     }
+
+    private static string? StorageLabelOf(ServiceSpec spec) =>
+        spec.Labels.GetValueOrDefault(ServiceOptions.Storage.Label);
 
     /// <summary>Before values were stored, a writable mount inside an image's volume made that volume disposable.
     /// </summary>

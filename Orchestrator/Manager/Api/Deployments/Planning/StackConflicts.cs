@@ -36,6 +36,9 @@ internal static class StackConflicts
             .. changes.Desired.ServiceNames.Select(name => (name.Location, ProblemOf(changes, name.Spec))),
         ];
         changes.Refuse(StatusCodes.Status404NotFound, errors.Where(error => error.Text is not null)!);
+        foreach (var (planned, found) in changes.Manager.IsSubmission ? networks : []) // a preview precedes the removal
+            if (found is null && planned is { AttachableByDefault: false, Spec: { } spec })
+                await NetworkCreation.RequireNameFreeAsync(api, changes.Manager, spec, ct);
     }
 
     private static NetworkDto? FindInCluster(StackChanges changes, DesiredNetworkDto planned) =>
