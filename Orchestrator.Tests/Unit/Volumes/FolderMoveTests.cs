@@ -173,6 +173,31 @@ internal sealed class FolderMoveTests
     }
 
     [Test]
+    public async Task The_folder_above_a_moved_path_can_be_mounted_after_the_move_back()
+    {
+        const string Both = "services: {db: {image: app, network_mode: host, volumes: ['./data/pg:/data']}, "
+            + "copy: {image: app, network_mode: host, volumes: ['./data:/data:ro']}}";
+        await _shop.DeployAsync("db: volumes: ['./data/pg:/data']");
+        await MoveAsync("./data/pg c");
+        Assert.That((await _shop.RunAsync(Deploy, Both)).Error, Does.Contain("only ./data/pg has moved to node c"));
+        Assert.That(Cluster.State.ServiceNamed("shop_copy"), Is.Null);
+
+        await MoveAsync("./data/pg b");
+        await _shop.SucceedAsync(Deploy, Both);
+        Assert.That(_shop.NodesOf("db", "copy"), Is.EqualTo("bb"));
+    }
+
+    [TestCase("", "", true), TestCase("", ":ro", true), TestCase(":ro", ":ro", false)]
+    public async Task A_move_does_not_split_a_folder_between_namespaces(string mode, string otherMode, bool isRefused)
+    {
+        await _shop.DeployAsync($"db: volumes: ['./pg:/data{mode}']");
+        await _shop.SucceedAsync("namespace create blue");
+        await _shop.SucceedAsync($"-n blue {Deploy}", $"services: {{db: {{image: app, network_mode: host, volumes: ['./pg:/data{otherMode}']}}}}");
+        var outcome = await _shop.RunAsync("volume move -d ./pg c");
+        Assert.That((outcome.ExitCode != 0, outcome.Error.Contains("another namespace shares", StringComparison.Ordinal)), Is.EqualTo((isRefused, isRefused)));
+    }
+
+    [Test]
     public async Task A_bind_mount_has_a_policy_that_follows_its_path()
     {
         Cluster.Plane.Apply(Control.Store.Change.Create(new Secret { Id = new("restic"), Name = "restic", Data = "x"u8.ToArray() }));

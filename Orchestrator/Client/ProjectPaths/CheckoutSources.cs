@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.ProjectPaths;
 
@@ -27,14 +28,20 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
         List<string> warnings = [], moved = [];
         foreach (var (source, name) in plan.ProjectPaths.Where(pair => mounts.Contains(pair.Key)))
         {
-            if (earlier.Where(path => PathNames.Overlap(path.Name, name)).MinBy(path => path.Name != name)
-                is not { } old)
+            if (earlier.Where(path => PathNames.Overlap(path.Name, name))
+                .MinBy(path => (path.Name != name, IsInside(path), path.Volume is null)) is not { } old)
                 continue;
+            if (old is { Volume: not null, Local: false } && IsInside(old))
+                throw new CliException(
+                    ExitCode.Conflict, $"only {old.Name} has moved to node {old.Node}, and not the rest of {name}, so "
+                    + "nothing was sent", null, $"Mount {old.Name} instead, or first move it back to the node that "
+                    + $"has {name}: swarmnet volume move {old.Volume} NODE");
             // A path inside a written folder shows that folder's data, even if it is mounted read-only.
             var folder = written.Find(outer => PathLayout.IsAtOrBelow(name, outer));
             var (from, to) = (SourceOf(folder ?? name, old.Name, old.Source), SourceOf(folder ?? name, name, source));
-            if (old.Volume is not null)
-                moved.Add($"{name} -> volume {old.Volume} on node {old.Node}");
+            if (old.Volume is not null && !IsInside(old))
+                moved.Add($"{name} -> volume {old.Volume} on node {old.Node}" + (
+                    folder == name && StatOf(source)?.Kind == PathKind.File ? " (add :ro to upload it)" : ""));
             if (from == to || (old.Volume is null && await MaySwitchAsync(old, from, to, folder, ct)))
                 continue;
             var kept = SourceOf(name, old.Name, old.Source);
@@ -48,12 +55,13 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
                 ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(kept, name),
                 LocalFolders = plan.LocalFolders.Remove(source), // so that no folder is created there
             };
+
+            bool IsInside(BoundPathDto path) => PathLayout.IsBelow(path.Name, name);
         }
         if (_conflicts.Count > 0)
             throw Refusal(plan.Folder);
         if (moved.Count > 0)
-            cli.Error.WriteLine(string.Join("\n  ", moved.Prepend(
-                "These paths have moved, and get no local files. If tasks only read a file, add :ro.")));
+            cli.Error.WriteLine(string.Join("\n  ", moved.Prepend("These paths have moved, and get no local files:")));
         cli.Warn(warnings);
         return plan;
     }
@@ -71,7 +79,7 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
             return false;
         if (from.IndexOf("{{", StringComparison.Ordinal) is >= 0 and var template) // one folder for each task
             return old.Local && !HasData(Path.GetDirectoryName(from[..(template + 1)])!);
-        if (InodeOf(from) is { } inode && inode == InodeOf(to)) // release folders often link to one data folder
+        if (StatOf(from)?.Inode is { } inode && inode == StatOf(to)?.Inode) // releases often link to one data folder
             return true;
         // The nodes also see a folder that this user cannot enter.
         if (written is null || !(HasData(from) || (!(old.Local && cli.Context.PathExists(from))
@@ -85,7 +93,7 @@ internal sealed class CheckoutSources(Invocation cli, List<BoundPathDto> earlier
         return false;
     }
 
-    private (ulong, ulong)? InodeOf(string path) => FileErrors.OrElse(() => cli.Context.Stat(path, true), null)?.Inode;
+    private FileStat? StatOf(string path) => FileErrors.OrElse(() => cli.Context.Stat(path, true), null);
 
     /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
     private bool HasData(string path) => FileErrors.OrElse(

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Paths;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

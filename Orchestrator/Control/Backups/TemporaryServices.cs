@@ -1,7 +1,6 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Upgrades;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

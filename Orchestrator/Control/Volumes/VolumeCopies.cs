@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes.Paths;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 

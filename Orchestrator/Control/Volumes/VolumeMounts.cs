@@ -1,5 +1,4 @@
 using Orchestrator.Control.Volumes.Paths;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
 

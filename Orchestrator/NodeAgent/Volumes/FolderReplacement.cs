@@ -81,7 +81,8 @@ internal sealed class FolderReplacement(PathFiles files) : IDisposable
     /// <returns>null if it does not exist</returns>
     private string? OpenSibling()
     {
-        if ((_sibling ??= files.Parent.Open(SiblingName)) is null)
+        _sibling ??= files.Parent.Open(SiblingName);
+        if (_sibling is null)
             return null;
         if (!_sibling.IsDirectory || _sibling.User != LibC.geteuid() || (_sibling.Mode & UnixFileMode.OtherWrite) != 0)
             throw new IOException($"{SiblingName} beside {files.Source} is not the daemon's own folder: remove it");

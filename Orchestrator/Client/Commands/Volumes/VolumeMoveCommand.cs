@@ -56,7 +56,8 @@ internal static class VolumeMoveCommand
                 cli.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
                     + $"--stale {string.Join(' ', volumes)}");
         }
-        cli.Out.WriteLine(name);
+        foreach (var argument in cli.Arguments.Take(names.Count))
+            cli.Out.WriteLine(argument);
         return ExitCode.Ok;
     }
 

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Backups.RestoreTests;
 
 /// <summary>Derives the empty server of a restore test from a database's task. Pure.</summary>

@@ -96,6 +96,9 @@ public sealed class MoveGroup
         if (copy.HostPath!.Source.Contains("{{", StringComparison.Ordinal))
             return $"{copy.Subject()} is a template: copy its folders, and run swarmnet volume reset --node NODE "
                 + copy.PathArguments();
+        if (NestedPaths.IsSharedAcrossNamespaces(_state, copy))
+            return $"a service of another namespace shares {copy.Subject()}, and a move would split it: remove that "
+                + "mount, or copy the folder, and run swarmnet volume reset --node NODE in each namespace";
         // An absolute path may be a library of terabytes, with other writers.
         var absolute = Copies.Where(one => one is { IsFolder: true, HostPath.Name: "" }).ToList();
         if (absolute.Contains(copy) && !NamedPaths.Contains(copy.Name))

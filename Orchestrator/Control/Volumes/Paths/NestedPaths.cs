@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes.Paths;
 
 /// <summary>Locates the files of host paths. Nested paths show the same files, so a path below a managed copy is a part
@@ -43,6 +40,14 @@ public static class NestedPaths
     /// <summary>The folder of a removed service or an earlier release stays where its user has put it.</summary>
     public static bool MustMove(StateSnapshot state, Volume copy) =>
         !copy.IsFolder || PathCopies.ServicesOf(state, copy).Any();
+
+    /// <summary>Whether another namespace mounts files of the folder, and one of the two writes. A managed copy belongs
+    /// to one namespace.</summary>
+    public static bool IsSharedAcrossNamespaces(StateSnapshot state, Volume copy) => copy.IsFolder
+        && state.AllNamespaces.VolumesOn(copy.NodeId).Any(other => other is { IsFolder: true, IsActive: true }
+            && other.Namespace != copy.Namespace && MountSources.Overlap(other.HostPath!.Source, copy.HostPath!.Source)
+            && (other.HostPath.IsWritable || MovesAsData(state, copy, named: []))
+            && MustMove(state.AllNamespaces, other));
 
     /// <summary>The copy, for a node that reads or writes its files.</summary>
     public static VolumeReference ReferenceTo(StateSnapshot state, Volume copy)

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.StoredData;
 using Orchestrator.Control.Upgrades;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Control.Volumes.Paths;

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Where a node finds its copy of a host path: at a subpath of a root. The root is a folder, or else the

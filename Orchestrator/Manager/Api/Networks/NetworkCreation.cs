@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Paths;
 using Orchestrator.Core.Names;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
