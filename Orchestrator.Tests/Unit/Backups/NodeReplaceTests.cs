@@ -52,6 +52,16 @@ internal sealed class NodeReplaceTests
         Assert.That(_rig.Runs.Count(run => run.IsRestore), Is.EqualTo(kinds.Length));
     }
 
+    [Test]
+    public async Task The_command_fails_if_no_node_can_take_the_task_of_the_restored_data()
+    {
+        await StartAsync("Stop");
+        Cluster.Set(Availability.Pause, "b", "c");
+        Cluster.Set(NodeState.Down, "a");
+        await FailAsync(Replace, "the data is restored, but some of its tasks cannot start");
+        Assert.That((IsServing, _rig.Runs.Single(run => run.IsRestore).Error), Is.EqualTo((false, "")));
+    }
+
     [TestCase(NodeState.Ready, Replace, "node drain --move-volumes a")]
     [TestCase(NodeState.Unknown, Replace, "not down yet")]
     [TestCase(NodeState.Down, "node replace a", "nothing was changed")]

@@ -42,6 +42,9 @@ public sealed record LostVolumeDto
 
     /// <summary>A service is down until this volume is restored.</summary>
     public bool Needed { get; set; }
+
+    /// <summary>Why that service stays down after the restore; absent if the target can take its tasks.</summary>
+    public string? Obstacle { get; set; }
 }
 
 /// <summary>The data that removing a node leaves on its host, in all namespaces that the caller may read.</summary>

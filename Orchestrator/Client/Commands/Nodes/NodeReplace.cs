@@ -50,6 +50,10 @@ internal sealed class NodeReplace(Invocation cli)
             throw new CliException(ExitCode.Failed,
                 $"these volumes are not restored: {string.Join(", ", _failed.Select(lost => lost.Name))}", null,
                 $"Fix the causes above, and then repeat: swarmnet node replace {node.Hostname}");
+        if (restores.Select(lost => lost.Volume.Obstacle).OfType<string>().Distinct().ToList() is [_, ..] obstacles)
+            throw new CliException(
+                ExitCode.Failed, "the data is restored, but some of its tasks cannot start",
+                string.Join('\n', obstacles), "They start by themselves once the causes are fixed.");
     }
 
     private static string QuestionFor(NodeReplacementDto node, bool restores) =>

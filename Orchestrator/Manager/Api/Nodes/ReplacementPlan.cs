@@ -121,6 +121,8 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         (row.Snapshot, row.SnapshotTime) = (run.Snapshot, preview.SnapshotTime);
         (row.Target, row.TargetId) = (node.Description.Hostname, node.Key);
         row.Included = run.Volume != requested;
+        if (row.Needed)
+            row.Obstacle = new RestoreTargets(state, manager.Namespace, row.Name).SchedulingProblemOn(node);
     }
 
     private LostVolumeDto RowOf(Volume volume, List<Volume> group) =>
