@@ -604,6 +604,23 @@ internal sealed class ImageVolumeTests
         Assert.That(State.Volumes.Values.Any(other => other.IsActive), Is.EqualTo(!isCache));
     }
 
+    [Test]
+    public void After_a_cluster_restore_a_missing_cache_waits_for_the_reports_of_other_nodes()
+    {
+        CreateAndWrite(AsCache);
+        var copy = State.Volumes.Values.Single();
+        Cluster.AddToEngine("a", copy.EngineName, copy.Id);
+        Cluster.Plane.ChangeNode("b", PendingReports.MarkUnreported);
+        Cluster.Run();
+        Cluster.Report("a", _ => new());
+        Cluster.Run();
+        Assert.That(State.Volumes.Values.Single().IsActive);
+
+        Cluster.Report("b", _ => new());
+        Cluster.Run();
+        Assert.That(State.Volumes.Values.Any(other => other.IsActive), Is.False);
+    }
+
     [TestCase(LabelNames.Semantics, DataDefaults.Swarm), TestCase(WorkloadLabels.Origin, "Deployment/app"), TestCase("swarmnet.run", "on-change")]
     public void Swarm_modes_semantics_workloads_and_one_shots_keep_nothing(string label, string value)
     {

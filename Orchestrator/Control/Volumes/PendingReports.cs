@@ -71,6 +71,10 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             : null;
     }
 
+    /// <summary>Whether a node that is up may still add a copy of the volume.</summary>
+    public bool MayAddCopyOf(string name) => Array.Exists(UnreportedNodes, node => !node.IsDown)
+        || UnrecordedVolumes.Contains(name);
+
     /// <summary>Whether the user has accepted losing a down node's data, by enabling failover or by a reset.</summary>
     private static bool MayIgnore(Node node, List<Volume> copies, bool failsOver) =>
         node.IsDown && (failsOver || copies.Exists(copy => WasResetWhileDown(node, copy)));

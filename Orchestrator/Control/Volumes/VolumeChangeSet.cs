@@ -12,6 +12,8 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
 
     public StateSnapshot State => state;
 
+    public DateTimeOffset Now => now;
+
     /// <summary>The store allows one bound copy per volume, so a bound copy comes after the old one's change.</summary>
     public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
 

@@ -64,7 +64,7 @@ public sealed class VolumeController : IController
         }
         else if (WasDeletedThroughDocker(state, changeSet, volume))
             changeSet.Delete(volume);
-        else if (IsLostAndDispensable(state, volume))
+        else if (IsLostAndDispensable(state, volume, changeSet.Now))
             changeSet.Put(volume.AsStale() with
             {
                 Warning = $"volume {volume.DisplayName} is missing on node {volume.Hostname}, so its replica starts "
@@ -77,12 +77,14 @@ public sealed class VolumeController : IController
             changeSet.Delete(volume);
     }
 
-    /// <summary>Only a cache continues without a kept image volume that was deleted.</summary>
-    private static bool IsLostAndDispensable(StateSnapshot state, Volume volume) =>
+    /// <summary>Only a cache continues without a kept image volume that was deleted. In a restored state, it
+    /// may have been deleted because it has moved.</summary>
+    private static bool IsLostAndDispensable(StateSnapshot state, Volume volume, DateTimeOffset now) =>
         volume is { IsActive: true, Lock: null, Owner: not null }
         && state.Node(volume.NodeId) is { IsReady: true } node && !PendingReports.IsReportPending(node)
         && new VolumeUsers(state).IsAbsent(volume)
-        && KeptVolumes.KeeperOf(state, volume) is not null && KeptVolumes.IsCache(state, volume);
+        && KeptVolumes.KeeperOf(state, volume) is not null && KeptVolumes.IsCache(state, volume)
+        && !new PendingReports(state, now).MayAddCopyOf(volume.Name);
 
     /// <summary>Whether a stale copy was deleted through Docker, while an intact active copy exists. Otherwise
     /// the record is kept: it shows that the volume was replaced, and the disk might merely be unmounted.</summary>

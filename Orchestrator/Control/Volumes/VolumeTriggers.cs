@@ -5,7 +5,20 @@ namespace Orchestrator.Control.Volumes;
 internal static class VolumeTriggers
 {
     public static IEnumerable<string> NodesOf(StateChange change, StateSnapshot before) =>
-        NodesWithVolumeRecords(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
+        NodesWithVolumeRecords(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change))
+            .Concat(NodesThatAwaitReports(change, before)).Distinct();
+
+    /// <summary>A missing copy is given up only after the other nodes' reports are merged.</summary>
+    private static IEnumerable<string> NodesThatAwaitReports(StateChange change, StateSnapshot before) =>
+        change.Keys?.Any(key => key.Table switch
+        {
+            Table.Nodes => PendingReports.IsReportPending(before.Node(new(key.Key))),
+            Table.Volumes => change.Snapshot.Volumes.GetValueOrDefault(key.Key) is { Owner: not null } copy
+                && VolumeRecovery.AppliesTo(change.Snapshot.Node(copy.NodeId)),
+            _ => false,
+        }) == true
+            ? change.Snapshot.VolumesByNode.Keys
+            : [];
 
     private static IEnumerable<string> NodesWithVolumeRecords(StateChange change)
     {

@@ -50,14 +50,17 @@ internal static class ClusterSimulation
     private static string? Missing(SimulatedCluster cluster)
     {
         var end = cluster.Time.Now + HostClock.Units(Timeout);
-        string? missing = "people still want something";
-        while (missing is not null && cluster.Time.Now < end)
+        List<string> unmet = [];
+        while (cluster.Time.Now < end)
         {
             cluster.World.Operator.Repair();
             RunFor(cluster, PollInterval);
-            missing = cluster.Workload.HaveSaidAll() ? Goal.Missing(cluster) : "people still want something";
+            if ((cluster.Workload.HaveSaidAll() ? Goal.Missing(cluster) : "people still want something") is not { } missing)
+                return null;
+            unmet.Add(missing);
         }
-        return missing;
+        // The last condition may be a passing one, such as the run of a scheduled job.
+        return unmet.CountBy(text => text).MaxBy(pair => pair.Value).Key;
     }
 
     private static void RunFor(SimulatedCluster cluster, TimeSpan time)

@@ -122,8 +122,8 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
             return null;
         if (stop.Service.Spec.Labels.TryGetValue(ServiceOptions.MaxUnavailable.Label, out var budget))
             return int.Parse(budget, CultureInfo.InvariantCulture);
-        // Replicas that share a volume can only stop together.
-        return stop.Holds.Any() && !IsRestored(stop) && stop.Service.Spec.Name != PlainSpecs.Shop ? 1 : null;
+        // Replicas that share a volume or a folder can only stop together.
+        return stop.Holds.Any() && !IsRestored(stop) && stop.Service.Spec.Name is not (PlainSpecs.Shop or PlainSpecs.Files) ? 1 : null;
     }
 
     private static bool IsRestored(Stop stop) => stop.Holds.Any(
