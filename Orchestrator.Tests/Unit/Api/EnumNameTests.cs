@@ -11,7 +11,7 @@ public sealed class EnumNameTests
 {
     [TestCase(typeof(BackupConsistency), "stop command live")]
     [TestCase(typeof(BackupPhase),
-        "queued preparing precopying stopping saving pruning restoring importing succeeded failed starting")]
+        "queued preparing precopying stopping saving pruning restoring importing succeeded failed starting switching")]
     [TestCase(typeof(CertificateSource), "none acme internal secret")]
     [TestCase(typeof(CertificateState), "pending valid staging expiring failing expired unused")]
     [TestCase(typeof(FailureAction), "pause continue rollback")]

@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Unit.TaskAccess;
 internal sealed class PortableFilesTests
 {
     [Test]
-    public async Task The_code_for_macOS_agrees_with_statx_except_for_owners_and_change_times([Values] bool followsLink)
+    public async Task The_code_for_macOS_agrees_with_statx_except_for_owners_inodes_and_change_times([Values] bool followsLink)
     {
         var root = Directory.CreateTempSubdirectory("portable-").FullName;
         try
@@ -21,7 +21,7 @@ internal sealed class PortableFilesTests
             string[] others = ["missing", "missing/below", "file/below", "folder/", "folder/."];
             foreach (var path in Directory.GetFileSystemEntries(root).Concat(others.Select(name => $"{root}/{name}")))
             {
-                var expected = FileCalls.Stat(path, followsLink) is { } facts ? facts with { User = 0, Group = 0, Changed = facts.Modified } : null;
+                var expected = FileCalls.Stat(path, followsLink) is { } facts ? facts with { User = 0, Group = 0, Changed = facts.Modified, Inode = null } : null;
                 Assert.That(PortableFiles.ManagedStat(path, followsLink), Is.EqualTo(expected), path);
             }
         }

@@ -7,6 +7,7 @@ public static class LocalData
 {
     /// <summary>The task's replacement would wait for its node, or start elsewhere without the data.</summary>
     public static bool Has(StateSnapshot state, ServiceTask task) => IsOn(state, task, task.NodeId)
+        || state.SpecOf(task).Template.AllMounts().Any(mount => mount is { Type: MountType.Bind, ReadOnly: false })
         || (state.SpecOf(task).Template.HasMounts() && state.DataOf(task).DataOf(state.SpecOf(task).Template)
             .Any(mount => EffectiveValues.Of(state, task, mount).Backing is Backing.Host or Backing.Managed));
 

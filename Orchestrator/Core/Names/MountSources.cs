@@ -21,6 +21,8 @@ public static class MountSources
         return $"/{string.Join('/', parts)}";
     }
 
-    /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
-    public static bool Overlap(string path, string other) => IsWithin(path, other) || IsWithin(other, path);
+    /// <summary>Whether two normalized sources are equal, or one contains the other. An empty one contains none.
+    /// </summary>
+    public static bool Overlap(string path, string other) =>
+        path.Length == 0 || other.Length == 0 ? path == other : IsWithin(path, other) || IsWithin(other, path);
 }
