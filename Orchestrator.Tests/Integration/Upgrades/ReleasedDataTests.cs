@@ -197,7 +197,9 @@ internal sealed class ReleasedDataTests(string commit, int minor)
             """;
         var facts = await Programs.RunAsync(
             "bash", "-c", script, Path.Combine(_data, "facts.sh"), Programs.Swarmnet, $"unix://{_daemon.Socket}");
-        Assert.That(facts.Succeeded(), Is.EqualTo((await ReadAsync("facts.txt")).Trim()));
+        // No release has listed the bound paths among its volumes.
+        var lines = facts.Succeeded().Split('\n').Where(line => !line.StartsWith("host-path.", StringComparison.Ordinal));
+        Assert.That(string.Join('\n', lines), Is.EqualTo((await ReadAsync("facts.txt")).Trim()));
     }
 
     /// <summary>Checks the node-local data, which a data directory contains and a backup does not.</summary>
